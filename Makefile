@@ -128,7 +128,7 @@ generate: $(VENV)/installed ## files that are generated from the code
 	$(BIN)/python -m tests.support.docs.generate
 
 ui:                     ## the built files of the dashboard; needs Node.js 20 or newer
-	cd daemon/dashboard/ui && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent build
+	cd daemon/server/dashboard/ui && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent build
 
 # Zensical keeps its cache in the files of .cache. Its flag --clean would also delete the programs in the folders there.
 docs: $(VENV)/installed  ## the documentation as a website in site/
@@ -149,4 +149,4 @@ lock: | $(BIN)/python   ## renew the versions in *.lock; ARGS='--upgrade-package
 	  --all-extras --no-annotate --output-file constraints.lock
 
 clean:                  ## remove everything that these targets have created
-	rm -rf $(VENV) .cache site daemon/dashboard/ui/node_modules .coverage coverage.xml .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache bench-results
+	rm -rf $(VENV) .cache site daemon/server/dashboard/ui/node_modules .coverage coverage.xml .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache bench-results

@@ -5,4 +5,4 @@ updates:
   - {package-ecosystem: docker, directory: /, schedule: {interval: weekly}}
   # These two change pyproject.toml and package*.json. Run `make lock` or `make ui` on their branches.
   - {package-ecosystem: pip, directory: /, schedule: {interval: weekly}, versioning-strategy: increase-if-necessary}
-  - {package-ecosystem: npm, directory: /daemon/dashboard/ui, schedule: {interval: weekly}}
+  - {package-ecosystem: npm, directory: /daemon/server/dashboard/ui, schedule: {interval: weekly}}

@@ -10,18 +10,18 @@ import socket
 import time
 import uuid
 
-from daemon import protocols
+from daemon.util import system
 
 
 class SystemClock:
-    """Implements ``protocols.Clock``."""
+    """Implements ``system.Clock``."""
 
     def now(self) -> datetime.datetime:
         return datetime.datetime.now(datetime.UTC)
 
 
 class SystemRandom:
-    """Implements ``protocols.Random``."""
+    """Implements ``system.Random``."""
 
     def between(self, low: float, high: float) -> float:
         return random.uniform(low, high)  # noqa: S311 - jitter, not a secret
@@ -36,8 +36,8 @@ def _build_identity() -> str:
 class Dependencies:
     """By default those of the system."""
 
-    clock: protocols.Clock = dataclasses.field(default_factory=SystemClock)
-    random_source: protocols.Random = dataclasses.field(default_factory=SystemRandom)
+    clock: system.Clock = dataclasses.field(default_factory=SystemClock)
+    random_source: system.Random = dataclasses.field(default_factory=SystemRandom)
     identity: str = dataclasses.field(default_factory=_build_identity)
     """The name of this replica in the Lease."""
 

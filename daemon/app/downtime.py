@@ -3,12 +3,12 @@
 import asyncio
 import contextlib
 
-from daemon import errors
-from daemon.core.leader.clients import KubernetesLeaseClient
-from daemon.features.status.policy.trust import Doubt, DoubtKind, describe_stopped
+from daemon.cluster.leader.clients import KubernetesLeaseClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import LeaderElectionRecord
+from daemon.oncall.status.policy.trust import Doubt, DoubtKind, describe_stopped
 from daemon.settings import Settings
+from daemon.util import errors
 
 _CHART_NAMESPACE = "pullback"
 _MISSED_RENEWALS = 2

@@ -2,20 +2,19 @@
 
 from collections.abc import Mapping
 
-from daemon import protocols
 from daemon.app.cluster_view import ClusterView, build_live_reader
-from daemon.core.cluster.route_writer import RouteWriter
-from daemon.features.flagger.rest_task import RestTask
-from daemon.features.flagger.upkeep_task import UpkeepTask
-from daemon.features.gates.gate_service import GateService
-from daemon.features.notices.removed_webhooks import RemovedWebhookNotices
-from daemon.features.notices.selection import is_selected
+from daemon.cluster.route_writer import RouteWriter
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger_writer import FlaggerWriter
-from daemon.model import protection
+from daemon.kubernetes.flagger.writer import FlaggerWriter
+from daemon.model import protection, protocols
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.channel_selector import EVERYTHING
+from daemon.oncall.notices.removed_webhooks import RemovedWebhookNotices
+from daemon.oncall.notices.selection import is_selected
+from daemon.release.flagger.rest_task import RestTask
+from daemon.release.flagger.upkeep_task import UpkeepTask
+from daemon.release.gates.gate_service import GateService
 from daemon.settings import Settings
 from daemon.settings.analysis import DetectionMode
 

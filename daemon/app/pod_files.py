@@ -7,8 +7,8 @@ from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import CONFIG_MAPS, Resource
-from daemon.ownership import USER
-from daemon.parsing.lenient import at, sequence
+from daemon.traffic.ownership import USER
+from daemon.util.parsing.lenient import at, sequence
 
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 _TOKEN_SECONDS = 3600

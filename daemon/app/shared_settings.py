@@ -3,14 +3,14 @@
 import asyncio
 import math
 
-from daemon import errors
-from daemon.core.cluster.store import Store
-from daemon.core.leader.election import Leadership
+from daemon.cluster.leader.election import Leadership
+from daemon.cluster.store import Store
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import CONFIG_MAPS
-from daemon.ownership import Actor
 from daemon.settings import Settings, shared
+from daemon.traffic.ownership import Actor
+from daemon.util import errors
 
 _REPAIR_SECONDS = 600.0
 """After this time, the next change of a canary repairs a copy that somebody has edited or deleted."""

@@ -5,13 +5,13 @@ import contextlib
 import math
 from collections.abc import AsyncIterator, Callable
 
-from daemon import protocols
 from daemon.app import downtime
-from daemon.features.status.policy import trust
-from daemon.features.status.policy.trust import Doubt
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.informer import Informers
+from daemon.oncall.status.policy import trust
+from daemon.oncall.status.policy.trust import Doubt
 from daemon.settings import Settings
+from daemon.util import system
 
 _REUSE_SECONDS = 0.25
 """Each canary of a list asks, and one answer looks at the watches of all namespaces."""
@@ -20,7 +20,7 @@ _REUSE_SECONDS = 0.25
 class DoubtReader:
     """Reads memory only. ``about_daemon`` returns None while a daemon guards the releases."""
 
-    def __init__(self, informers: Informers, about_daemon: Callable[[], Doubt | None], clock: protocols.Clock) -> None:
+    def __init__(self, informers: Informers, about_daemon: Callable[[], Doubt | None], clock: system.Clock) -> None:
         self._informers = informers
         self._about_daemon = about_daemon
         self._clock = clock

@@ -3,11 +3,11 @@
 import contextlib
 from collections.abc import Iterable
 
-from daemon import errors
-from daemon.core.cluster.store import Store
-from daemon.kubernetes.analysis_runs import add_measurements
+from daemon.cluster.store import Store
+from daemon.kubernetes.argo_rollouts.analysis_runs import add_measurements
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
+from daemon.util import errors
 
 
 async def read_measurements(client: KubernetesClient, store: Store, canaries: Iterable[Canary]) -> None:

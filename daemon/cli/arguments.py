@@ -9,7 +9,7 @@ import urllib.parse
 from typing import TYPE_CHECKING, TypeAlias
 
 from daemon.model.canary import CanaryRef
-from daemon.parsing import formats
+from daemon.util.parsing import formats
 
 if TYPE_CHECKING:
     from daemon.settings import Settings

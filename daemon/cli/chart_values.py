@@ -8,12 +8,13 @@ from typing import Any
 
 import yaml
 
-from daemon import errors, redaction, settings
-from daemon.features.gates import checks
-from daemon.features.notices import notifiers
-from daemon.parsing import strict_yaml
-from daemon.parsing.kubernetes_yaml import KubernetesLoader, LastKeyLoader
-from daemon.parsing.lenient import list_mappings, mapping
+from daemon import settings
+from daemon.oncall.notices import notifiers
+from daemon.release.gates import checks
+from daemon.util import errors, redaction
+from daemon.util.parsing import strict_yaml
+from daemon.util.parsing.kubernetes_yaml import KubernetesLoader, LastKeyLoader
+from daemon.util.parsing.lenient import list_mappings, mapping
 
 CHART_KEYS = frozenset({
     "affinity", "alertmanagerConfig", "alertmanagerSnippet", "config", "drill", "extraEnv", "extraVolumeMounts",

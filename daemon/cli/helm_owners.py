@@ -3,12 +3,12 @@
 from collections.abc import Mapping
 from typing import Any
 
-from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
 from daemon.model.resources import CONFIG_MAPS, DEPLOYMENTS
 from daemon.model.version import find_sources
-from daemon.parsing.lenient import at, mapping, text
+from daemon.util import errors
+from daemon.util.parsing.lenient import at, mapping, text
 
 _RELEASE = "meta.helm.sh/release-name"
 

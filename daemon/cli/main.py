@@ -4,9 +4,10 @@ import os
 import sys
 from collections.abc import Sequence
 
-from daemon import errors
-from daemon.cli import parser, terminal
+from daemon.cli import parser
+from daemon.cli.output import terminal
 from daemon.cli.words import normalize, split_name
+from daemon.util import errors
 
 SUCCESS, FAILURE, USAGE_ERROR, INTERRUPTED = 0, 1, 2, 130
 COMPLETE = "__complete"
@@ -17,7 +18,7 @@ def main(words: Sequence[str] | None = None) -> int:
     """Runs one command. ``words`` are the arguments; default: those of the process."""
     words = sys.argv[1:] if words is None else words
     if words[:1] == [COMPLETE]:
-        from daemon.cli import completion  # noqa: PLC0415 - other commands do not need it
+        from daemon.cli.commands import completion  # noqa: PLC0415 - other commands do not need it
 
         return completion.print_names(words[1:])
     terminal.tolerate_encoding()

@@ -9,15 +9,15 @@ from typing import NamedTuple
 
 from daemon.app.cluster_view import ClusterView
 from daemon.cli import cluster
-from daemon.core.cluster.policy.verdicts import read_verdict
-from daemon.features.enforcement.policy.holds import EVIDENCE_TIME, REQUESTED_BY, RETURN_TIME
-from daemon.features.gates.gate_context import GateResults
-from daemon.features.stage_driver.policy import find_endpoint_wait
+from daemon.cluster.policy.verdicts import read_verdict
 from daemon.model.canary import Canary, Workload
 from daemon.model.decision import GateSnapshot
 from daemon.model.gate import WebhookType
 from daemon.model.verdict import Strike
 from daemon.model.weights import exceeds, is_same_weight
+from daemon.release.enforcement.policy.holds import EVIDENCE_TIME, REQUESTED_BY, RETURN_TIME
+from daemon.release.gates.gate_context import GateResults
+from daemon.release.stage_driver.policy import find_endpoint_wait
 from daemon.settings import Settings
 from daemon.settings.analysis import DetectionMode
 

@@ -4,9 +4,9 @@ A command without the flag acts on the current version. Only a refusal reads mor
 """
 
 from daemon.cli import cluster
-from daemon.features.actions import user_actions
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
+from daemon.oncall.actions import user_actions
 from daemon.settings import Settings
 
 

@@ -7,16 +7,16 @@ people restart stable, or deploy to it past the canary. They decide only before 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from daemon import errors, redaction
-from daemon.core.cluster.policy.revisions import find_current
-from daemon.core.cluster.store import Store
-from daemon.features.evidence.clients.summary import redact_templates
-from daemon.features.status.policy.template_changes import describe_changes
+from daemon.cluster.policy.revisions import find_current
+from daemon.cluster.store import Store
+from daemon.follow_ups.evidence.clients.summary import redact_templates
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.pod_templates import list_templates
+from daemon.kubernetes.workloads.pod_templates import list_templates
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.resources import DEPLOYMENTS
-from daemon.request_metrics.description import is_rollout
+from daemon.monitoring.request_metrics.description import is_rollout
+from daemon.oncall.status.policy.template_changes import describe_changes
+from daemon.util import errors, redaction
 
 _Templates = Sequence[Mapping[str, Any]]
 """The pod templates of the last good version and of the new one. Fewer if one is unknown."""

@@ -1,10 +1,10 @@
 """Asks the API server what the caller may do."""
 
-from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import Resource
-from daemon.ownership import USER, Actor
-from daemon.parsing.lenient import at
+from daemon.traffic.ownership import USER, Actor
+from daemon.util import errors
+from daemon.util.parsing.lenient import at
 
 _REVIEWS = Resource("authorization.k8s.io", "v1", "selfsubjectaccessreviews", "SelfSubjectAccessReview")
 

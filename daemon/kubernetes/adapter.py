@@ -1,4 +1,4 @@
-"""The I/O that differs between rollout controllers. ``daemon.controllers`` has their decisions."""
+"""The I/O that differs between rollout controllers. ``daemon.traffic.controllers`` has their decisions."""
 
 import contextlib
 import dataclasses
@@ -6,19 +6,16 @@ import datetime
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Protocol
 
-from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations as model_annotations
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.resources import (
-    Resource,
-    is_not_newer,
-)
+from daemon.model.resources import Resource, is_not_newer
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import ServiceSubsets
-from daemon.ownership import Actor
-from daemon.parsing.lenient import mapping
+from daemon.traffic.ownership import Actor
+from daemon.util import errors
+from daemon.util.parsing.lenient import mapping
 
 Json = Mapping[str, Any]
 SubsetLookup = Callable[[str, str], ServiceSubsets | None]

@@ -9,8 +9,8 @@ import datetime
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.parsing import formats
-from daemon.parsing.lenient import at, mapping, sequence
+from daemon.util.parsing import formats
+from daemon.util.parsing.lenient import at, mapping, sequence
 
 _NONE = datetime.timedelta()
 _ROUNDING = datetime.timedelta(seconds=1)

@@ -5,16 +5,16 @@ import hashlib
 from collections.abc import Mapping
 from typing import Any
 
-from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_text
 from daemon.model.alert import DRILL_ID_LABEL, Alert
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision
 from daemon.model.resources import CANARIES, EVENTS
-from daemon.ownership import DAEMON
-from daemon.parsing import text
-from daemon.parsing.lenient import mapping
+from daemon.traffic.ownership import DAEMON
+from daemon.util import errors
+from daemon.util.parsing import text
+from daemon.util.parsing.lenient import mapping
 
 COMPONENT = "pullback"
 IGNORED_DRILL = "DrillIgnored"

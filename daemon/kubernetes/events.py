@@ -6,8 +6,8 @@ from typing import Any
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.event import Event
 from daemon.model.resources import EVENTS
-from daemon.parsing import formats
-from daemon.parsing.lenient import at, text
+from daemon.util.parsing import formats
+from daemon.util.parsing.lenient import at, text
 
 _MAX_EVENTS = 500
 _MAX_MESSAGE_LENGTH = 4096

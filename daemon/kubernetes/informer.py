@@ -15,13 +15,13 @@ import dataclasses
 import enum
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 
-from daemon import errors, protocols
-from daemon.concurrency.time_slices import iterate_in_slices
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
 from daemon.kubernetes.list_turns import ListTurns
 from daemon.kubernetes.transport.responses import Page, ReceivedObject, WatchEvent
 from daemon.model.data_gap import DataGap
 from daemon.model.resources import CANARY_REVISIONS, ROLLBACKS, Resource
+from daemon.util import errors, system
+from daemon.util.concurrency.time_slices import iterate_in_slices
 
 _PROBE_SECONDS = 2.0
 """Duration of the first watch after a failure."""
@@ -92,7 +92,7 @@ class Informer:
         *,
         receive: EventHandler,
         report: HealthReporter,
-        random_source: protocols.Random,
+        random_source: system.Random,
         timing: InformerTiming,
         wait_for_handler: Callable[[], Awaitable[None]],
         turns: ListTurns,

@@ -5,7 +5,7 @@ import contextlib
 import math
 from collections.abc import AsyncIterator
 
-from daemon import errors
+from daemon.util import errors
 
 _LISTS_AT_ONCE = 4
 """Hundreds at once would each open a connection, and then miss their time limit together."""

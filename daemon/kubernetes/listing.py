@@ -11,11 +11,11 @@ import functools
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import NamedTuple, TypeVar
 
-from daemon import errors
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
 from daemon.kubernetes.transport.responses import ReceivedObject
 from daemon.model.resources import Resource
-from daemon.parsing.lenient import at, sequence
+from daemon.util import errors
+from daemon.util.parsing.lenient import at, sequence
 
 _Result = TypeVar("_Result")
 Receive = Callable[[ReceivedObject], None]

@@ -5,9 +5,9 @@ from typing import Any
 
 from daemon.model.field_owner import MANAGERS
 from daemon.model.rollback_status import FollowUpKind
-from daemon.parsing import json_reader
-from daemon.parsing.lenient import at, mapping, sequence, text
-from daemon.routing.kind import LAST_APPLIED
+from daemon.traffic.routing.kind import LAST_APPLIED
+from daemon.util.parsing import json_reader
+from daemon.util.parsing.lenient import at, mapping, sequence, text
 
 _Json = Mapping[str, Any]
 

@@ -12,12 +12,12 @@ import aiohttp
 import yarl
 from aiohttp.abc import AbstractResolver, ResolveResult
 
-from daemon import errors
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_list, read_mapping
 from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, ApiConnection
 from daemon.model.resources import PODS, SERVICES
-from daemon.parsing.lenient import at
+from daemon.util import errors
+from daemon.util.parsing.lenient import at
 
 _PROTOCOL = "v4.channel.k8s.io"
 _DATA = b"\0"

@@ -4,14 +4,14 @@ import asyncio
 from collections.abc import Mapping
 from typing import Any, Protocol
 
-from daemon import errors
-from daemon.kubernetes import hand_over
 from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.workloads import hand_over
 from daemon.model.resources import Resource
 from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef
-from daemon.ownership import Actor
-from daemon.routing import routes
-from daemon.routing.kinds import ROUTE_KINDS
+from daemon.traffic.ownership import Actor
+from daemon.traffic.routing import routes
+from daemon.traffic.routing.kinds import ROUTE_KINDS
+from daemon.util import errors
 
 
 class RouteCache(Protocol):

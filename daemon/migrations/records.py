@@ -11,7 +11,7 @@ from typing import Any
 
 from daemon.migrations import names, verdicts
 from daemon.model.revision import CanaryRevision, Changes, EntryKind, Milestones
-from daemon.parsing.lenient import at, sequence
+from daemon.util.parsing.lenient import at, sequence
 
 _INGRESS_MATCH = ("host", "path", "pathType")
 

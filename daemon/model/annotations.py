@@ -15,9 +15,9 @@ from daemon.model.canary import AdvanceRequest, AlertPause, Approval, ResolvedAl
 from daemon.model.freeze import Freeze, read_freeze
 from daemon.model.hold import Hold, read_hold
 from daemon.model.rollout_steps import HeldAt, read_held_at
-from daemon.parsing import formats, json_reader, text
-from daemon.parsing.lenient import field_text, mapping
-from daemon.parsing.pointers import join_pointer
+from daemon.util.parsing import formats, json_reader, text
+from daemon.util.parsing.lenient import field_text, mapping
+from daemon.util.parsing.pointers import join_pointer
 
 PAUSED = "pullback.dev/paused"
 PAUSED_BY = "pullback.dev/paused-by"

@@ -11,7 +11,7 @@ import msgspec
 
 from daemon.model.lineage import Lineage, trace
 from daemon.model.version import ABSENT, UNKNOWN, Version
-from daemon.parsing.text import abridge
+from daemon.util.parsing.text import abridge
 
 _MAX_NAMED = 3
 """Of keys, ConfigMaps or pods in one sentence. The next step must still fit into a page."""

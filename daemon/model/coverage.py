@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from daemon.model.blind_spots import BlindSpot
-from daemon.parsing.lenient import mapping, sequence, text
+from daemon.util.parsing.lenient import mapping, sequence, text
 
 HTTP, GRPC = "HTTP", "gRPC"
 

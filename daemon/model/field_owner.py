@@ -1,6 +1,6 @@
 """Which GitOps object manages a field, and whether its controller undoes a change of it.
 
-``daemon.kubernetes.gitops.find_field_owner`` reads the objects for this decision.
+``daemon.kubernetes.gitops.objects.find_field_owner`` reads the objects for this decision.
 """
 
 import dataclasses

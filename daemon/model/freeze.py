@@ -9,9 +9,9 @@ Without a controller, the annotation is on the stable Service, because a pipelin
 import dataclasses
 import json
 
-from daemon.parsing import json_reader
-from daemon.parsing.lenient import field_text, mapping
-from daemon.parsing.text import truncate_line
+from daemon.util.parsing import json_reader
+from daemon.util.parsing.lenient import field_text, mapping
+from daemon.util.parsing.text import truncate_line
 
 NEXT_RELEASE = "next"
 """In place of the release that may pass, until the leader has seen its analysis. Only under a controller."""

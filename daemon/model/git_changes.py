@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from daemon.model.field_owner import FieldOwner
 from daemon.model.route import PatchOperation, RouteRef
-from daemon.parsing import text as texts
-from daemon.parsing.pointers import split_pointer
+from daemon.util.parsing import text as texts
+from daemon.util.parsing.pointers import split_pointer
 
 _MAX_CHANGES = 6
 _MAX_VALUE_LENGTH = 120

@@ -7,7 +7,7 @@ from typing import Any
 
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
-from daemon.parsing import lenient
+from daemon.util.parsing import lenient
 
 COMPARISON_DELAY = datetime.timedelta(seconds=10)
 """For this long after a change, a comparison by Argo CD can still be about the object before it."""

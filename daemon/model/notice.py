@@ -5,10 +5,10 @@ import datetime
 import enum
 from collections.abc import Mapping
 
-from daemon.errors import PullbackError
 from daemon.model.account import Account
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import FLAGGER_CANARY, ObjectKind
+from daemon.util.errors import PullbackError
 
 # -- buttons in chat messages
 

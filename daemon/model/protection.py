@@ -16,8 +16,8 @@ from daemon.model.canary import Canary
 from daemon.model.coverage import Coverage, read_coverage
 from daemon.model.release_memory import Source
 from daemon.model.resources import FLAGGER_CANARY
-from daemon.parsing import formats, json_reader, lenient
-from daemon.parsing.text import truncate_line
+from daemon.util.parsing import formats, json_reader, lenient
+from daemon.util.parsing.text import truncate_line
 
 REQUEST = "requested"
 """A value of the annotation that asks the leader for a check."""

@@ -19,7 +19,7 @@ from daemon.model.resources import FLAGGER_CANARY, ObjectKind
 from daemon.model.route import OriginalValue
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.version import RESTARTED_AT, ConfigSources, Version, find_sources, template_hash
-from daemon.parsing.lenient import mapping
+from daemon.util.parsing.lenient import mapping
 
 _OF_PERSON = re.compile(r"(paused|resumed|advance|approval)\b|.* clicked ")
 """The keys of entries. Pullback records its own actions under the same kind."""
@@ -298,7 +298,7 @@ class CanaryRevision:
     has_owner: bool = dataclasses.field(default=False, kw_only=True)
     """Kubernetes deletes it together with the canary's object."""
     is_summary: bool = dataclasses.field(default=False, kw_only=True)
-    """It lacks the course of its release. See ``core.cluster.policy.summaries``."""
+    """It lacks the course of its release. See ``cluster.policy.summaries``."""
 
     @property
     def generation(self) -> int:

@@ -415,7 +415,7 @@ class RouteStatus:
     """Whether the object is in the canary's namespace or has its consent. Another object is set to zero too, but a
     rollback ends without waiting for it, because its owner could raise the weight repeatedly."""
     zero_refusal: str | None = None
-    """Why ``daemon.ownership`` refuses ``zero``. Empty if it is allowed, ``None`` if it is not checked yet."""
+    """Why ``daemon.traffic.ownership`` refuses ``zero``. Empty if it is allowed, ``None`` if it is not checked yet."""
     needs_endpoints: bool = False
     """See ``Route.needs_endpoints``."""
 

@@ -6,10 +6,10 @@ import enum
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.errors import ExternalError
 from daemon.model.canary import AlertPause, CanaryRef, ResolvedAlert, Workload
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.route import CanaryBackends, RoutePatch
+from daemon.util.errors import ExternalError
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ import dataclasses
 import enum
 import json
 
-from daemon.parsing import json_reader
+from daemon.util.parsing import json_reader
 
 ANNOTATION = "pullback.dev/suspension"
 

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, Protocol
 
 import msgspec
 
-from daemon.parsing.lenient import at, mapping, sequence, text
+from daemon.util.parsing.lenient import at, mapping, sequence, text
 
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 

@@ -10,8 +10,8 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from daemon.parsing import json_reader
-from daemon.parsing.lenient import count, mapping, sequence, text
+from daemon.util.parsing import json_reader
+from daemon.util.parsing.lenient import count, mapping, sequence, text
 
 ANNOTATION = "pullback.dev/webhooks"
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.gate import WebhookType
 from daemon.model.revision import CanaryRevision, EntryKind
-from daemon.parsing import formats
+from daemon.util.parsing import formats
 
 _INTERVALS = 3
 _DEFAULT_SECONDS, _MIN_SECONDS = 60.0, 10.0

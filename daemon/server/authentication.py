@@ -18,8 +18,8 @@ from typing import NamedTuple
 from aiohttp import web
 from aiohttp.typedefs import Handler, Middleware
 
-from daemon import errors
-from daemon.options import FileSecret
+from daemon.settings.fields import FileSecret
+from daemon.util import errors
 
 MIN_WEBHOOK_SECRET_CHARACTERS = 32
 """The password of one namespace can be used to test guesses of the secret, so the secret must be long."""

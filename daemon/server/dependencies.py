@@ -6,13 +6,14 @@ from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import AbstractContextManager
 from typing import Any, Protocol
 
-from daemon import protocols
+from daemon.model import protocols
 from daemon.model.alert import AlertGroup
 from daemon.model.canary import Canary, CanaryFilter, CanaryRef
 from daemon.model.decision import GateAnswer, GroupAnswer
 from daemon.model.gate import FlaggerWebhook
 from daemon.model.rollback import RollbackFilter
 from daemon.server.authentication import Authenticators
+from daemon.util import system
 
 
 class AlertHandler(Protocol):
@@ -113,7 +114,7 @@ class Queries:
     lister: Lister
     dashboard: Dashboard
     charts: Charts
-    clock: protocols.Clock
+    clock: system.Clock
     find_ref: Callable[[CanaryRef], CanaryRef]
     """The service that a name in a request means."""
 
@@ -129,7 +130,7 @@ class ServerDependencies:
     metrics: MetricsExporter
     authenticators: Authenticators
     observer: protocols.Observer
-    clock: protocols.Clock
+    clock: system.Clock
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

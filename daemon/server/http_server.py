@@ -9,7 +9,7 @@ from aiohttp import web
 from aiohttp.http_exceptions import HttpProcessingError
 from aiohttp.typedefs import Handler, Middleware
 
-from daemon import protocols
+from daemon.model import protocols
 from daemon.server import authentication
 from daemon.server.api import READ_ONLY, STREAM_BEGAN, DashboardServer, QueryApi
 from daemon.server.connections import READ_BUFFER_BYTES, Connections

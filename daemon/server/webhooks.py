@@ -9,11 +9,11 @@ from typing import Any
 import pydantic
 from aiohttp import web
 
-from daemon.clients import alertmanager
-from daemon.clients.alertmanager import BadRequestError
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import AlertAnswer, GroupAnswer
 from daemon.model.gate import SHORT_WEBHOOK_PATHS, FlaggerWebhook, RejectedWebhook, WebhookType
+from daemon.monitoring.alertmanager import alerts as alertmanager
+from daemon.monitoring.alertmanager.alerts import BadRequestError
 from daemon.server import authentication
 from daemon.server.connections import Connections
 from daemon.server.dependencies import ServerDependencies, ServerLimits

@@ -11,9 +11,9 @@ from daemon.model.alert import AlertAction, DefaultMode, LabelNames
 from daemon.model.canary import Canary
 from daemon.model.measurements import DetectionLimits, GatewayPods
 from daemon.model.notice import Severity
-from daemon.options import Group, Seconds
-from daemon.parsing.matchers import parse_matchers
-from daemon.request_metrics.families import Family, build_family
+from daemon.monitoring.request_metrics.families import Family, build_family
+from daemon.settings.fields import Group, Seconds
+from daemon.util.parsing.matchers import parse_matchers
 
 DEFAULT_PROFILE = "default"
 

@@ -6,11 +6,11 @@ from typing import Annotated
 
 import pydantic
 
-from daemon.clients.access import Access, Headers, Username
-from daemon.model.alert_delivery import PollSelection
-from daemon.options import Group, Regex, Seconds
-from daemon.parsing.matchers import parse_matchers
-from daemon.parsing.patterns import Pattern
+from daemon.monitoring.access import Access, Headers, Username
+from daemon.monitoring.alertmanager.alert_delivery import PollSelection
+from daemon.settings.fields import Group, Regex, Seconds
+from daemon.util.parsing.matchers import parse_matchers
+from daemon.util.parsing.patterns import Pattern
 
 
 class TokenAuthenticationSettings(Group):

@@ -5,8 +5,8 @@ from typing import Any
 
 import yaml
 
-from daemon.options import SelectorOptions
 from daemon.settings import Settings, parse
+from daemon.settings.fields import SelectorOptions
 
 CONFIG_MAP, KEY = "pullback-settings", "pullback.yaml"
 

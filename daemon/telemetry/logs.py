@@ -8,7 +8,6 @@ from typing import Any
 
 import structlog
 
-from daemon.errors import Conflict, ExternalError
 from daemon.model.alert import Alert, AlertSource, MalformedAlert
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision, Reason, RollbackRequest, Verdict
@@ -16,6 +15,7 @@ from daemon.model.gate import FlaggerWebhook, RejectedWebhook, WebhookType
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import RequestFinding
 from daemon.model.notice import Button
+from daemon.model.protocols import Observer
 from daemon.model.rollback import Rollback
 from daemon.model.route import RouteStatus
 from daemon.model.steps import (
@@ -33,7 +33,7 @@ from daemon.model.steps import (
     StepResult,
     UpdateRollback,
 )
-from daemon.protocols import Observer
+from daemon.util.errors import Conflict, ExternalError
 
 _LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warning": logging.WARNING, "error": logging.ERROR}
 _LIMIT_SECONDS = 60.0

@@ -5,7 +5,7 @@ from typing import Any, cast
 
 import structlog
 
-from daemon import protocols
+from daemon.model import protocols
 
 _log = structlog.get_logger("pullback")
 

@@ -13,8 +13,8 @@ from typing import Any, cast
 
 import aiohttp
 
-from daemon import protocols
-from daemon.features.detection.clients.pod_metrics import PodMetricsClient
+from daemon.detection.clients.pod_metrics import PodMetricsClient
+from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.measurements import MeasuredPod
 from daemon.sandbox.programs.processes import free_port

@@ -8,8 +8,8 @@ from types import SimpleNamespace
 import aiohttp
 from aiohttp import web
 
-from daemon import protocols
-from daemon.features.detection.clients.pod_metrics import PodMetricsClient
+from daemon.detection.clients.pod_metrics import PodMetricsClient
+from daemon.model import protocols
 from daemon.model.measurements import MeasuredPod
 from daemon.sandbox.programs.processes import free_port
 from tests.bench.results import Figure, median

@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import aiohttp
 from aiohttp import web
 
-from daemon.features.detection.clients.pod_metrics import PodMetricsClient
+from daemon.detection.clients.pod_metrics import PodMetricsClient
 from daemon.model.measurements import MeasuredPod
 from daemon.sandbox.programs.processes import free_port
 from tests.bench.bench_rollback import Bench

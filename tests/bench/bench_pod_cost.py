@@ -5,10 +5,10 @@ import time
 from pathlib import Path
 from types import SimpleNamespace
 
-from daemon.features.detection.clients.pod_metrics import PodMetricsClient
-from daemon.features.detection.policy import read_cost
-from daemon.features.detection.request_monitor import MonitorTiming
-from daemon.features.detection.request_readers import PodReader
+from daemon.detection.clients.pod_metrics import PodMetricsClient
+from daemon.detection.policy.pacing import read_cost
+from daemon.detection.request_monitor import MonitorTiming
+from daemon.detection.sampling.request_readers import PodReader
 from daemon.model.measurements import MeasuredPod
 from tests import exporters
 from tests.bench.processes import launch

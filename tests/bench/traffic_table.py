@@ -6,7 +6,7 @@ Each cell has five simulated releases under the daemon's detection, with its def
 import concurrent.futures
 import statistics
 
-from daemon.parsing.formats import describe_duration
+from daemon.util.parsing.formats import describe_duration
 from tests.bench.scoreboard.models import fault
 from tests.bench.scoreboard.simulation import Service, Simulation
 

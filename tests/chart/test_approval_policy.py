@@ -13,12 +13,12 @@ from typing import Any
 
 import pytest
 
-from daemon.core.cluster.policy import discovery
-from daemon.kubernetes import rollback_client
+from daemon.cluster.policy import discovery
+from daemon.kubernetes.records import rollback_client
 from daemon.model import annotations as model_annotations
 from daemon.model.resources import CANARIES, ROLLOUTS
-from daemon.routing import backends
-from daemon.routing.kinds import ROUTE_KINDS
+from daemon.traffic.routing import backends
+from daemon.traffic.routing.kinds import ROUTE_KINDS
 from tests.chart.rendering import CHART, MATRIX, MINIMAL, Manifest, of, render, the
 
 POLICY = {

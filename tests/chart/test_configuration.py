@@ -11,7 +11,7 @@ import yaml
 
 from daemon import settings
 from daemon.app.server import build_authenticators
-from daemon.features.notices import notifiers
+from daemon.oncall.notices import notifiers
 from tests.chart.rendering import EVERYTHING, MATRIX, MINIMAL, SLACK, Manifest, Values, container, render, the
 from tests.support.builders.chart_values import all_values
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 import yaml
 
-from daemon.features.gates import checks
+from daemon.release.gates import checks
 from daemon.settings import Settings
 from tests.chart.rendering import MINIMAL, render
 from tests.support.builders import release_process

@@ -10,9 +10,9 @@ from typing import Any
 import aiohttp
 
 from daemon.app.dependencies import SystemClock
-from daemon.drill.objects import NAME
-from daemon.drill.runner import Drill, DrillOptions
 from daemon.kubernetes.client import KubernetesClient
+from daemon.setup.drill.objects import NAME
+from daemon.setup.drill.runner import Drill, DrillOptions
 from tests.chart.rendering import EVERYTHING, MINIMAL, Manifest, of, render, the
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CanarySetup

@@ -50,7 +50,7 @@ def test_each_selected_namespace_has_its_own_role() -> None:
 
 
 def test_the_role_has_only_the_permissions_that_the_daemon_needs() -> None:
-    tree = ast.parse((ROOT / "daemon/features/helm/clients.py").read_text())
+    tree = ast.parse((ROOT / "daemon/follow_ups/helm/clients.py").read_text())
     called = {
         VERBS[node.func.attr]
         for node in ast.walk(tree)

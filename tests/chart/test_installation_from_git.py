@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from daemon.protect import webhooks
+from daemon.setup.protect import webhooks
 from tests.chart.rendering import CHART, MINIMAL, of, render, the
 from tests.support.cluster.api import ROOT
 from tests.support.cluster.git_examples import read_example

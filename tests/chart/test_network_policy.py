@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from daemon.features.gates import checks
+from daemon.release.gates import checks
 from tests.chart.rendering import CHART, MINIMAL, of, render, the
 from tests.support.cluster.real_programs import real_program
 

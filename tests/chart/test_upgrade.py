@@ -5,7 +5,8 @@ import shutil
 import pytest
 import yaml
 
-from daemon import errors, settings
+from daemon import settings
+from daemon.util import errors
 from tests.chart.rendering import CHART, MINIMAL, refusal, render, the
 from tests.support.cluster import released
 from tests.support.cluster.api import ROOT

@@ -3,7 +3,7 @@
 ``weight`` is the percentage at which a new version waits. ``entry_services`` get requests without a route.
 """
 
-from daemon.kubernetes.flagger import build_webhooks
+from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.server.authentication import webhook_password
 from tests.controllers.real_release import NAME
 from tests.support.cluster.apiserver import free_port

@@ -5,8 +5,8 @@ import contextlib
 
 from aiohttp import web
 
-from daemon.protect import webhooks
 from daemon.server.authentication import webhook_password
+from daemon.setup.protect import webhooks
 from tests.controllers.drivers import template
 from tests.controllers.real_release import NAME
 from tests.support.cluster.daemon_runner import WEBHOOK_SECRET

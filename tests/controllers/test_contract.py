@@ -1,4 +1,4 @@
-"""The scenarios that every controller passes. `tests/unit/controllers/test_contract.py` replays their recordings."""
+"""The scenarios that every controller passes. The unit test of the same name replays their recordings."""
 
 import datetime
 import itertools

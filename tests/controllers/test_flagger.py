@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from daemon.kubernetes.flagger import starts_without_gate
-from daemon.protect import webhooks
+from daemon.kubernetes.flagger.canary import starts_without_gate
 from daemon.server.authentication import webhook_password
+from daemon.setup.protect import webhooks
 from tests.controllers.drivers import CANARY, ROUTE, Flagger, template
 from tests.controllers.real_release import NAME
 from tests.support.cluster.daemon_runner import WEBHOOK_SECRET

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from daemon.protect import webhooks
 from daemon.server.authentication import webhook_password
+from daemon.setup.protect import webhooks
 from tests.controllers.drivers import ANALYSED_STEPS, CANARY, ROLLOUT, ROUTE, Argo, Flagger, template, virtual_service
 from tests.controllers.real_release import NAME
 from tests.support.cluster.daemon_runner import WEBHOOK_SECRET

@@ -6,7 +6,7 @@ import shlex
 
 import pytest
 
-from daemon.core.cluster.policy.revisions import MIN_RUN_INTERVAL
+from daemon.cluster.policy.revisions import MIN_RUN_INTERVAL
 from daemon.kubernetes.client import KubernetesClient
 from tests.controllers.drivers import ROLLOUT, Argo, Flagger, NoController
 from tests.controllers.real_release import NAME

@@ -5,8 +5,8 @@ import re
 
 import pytest
 
-from daemon.cli import terminal
-from daemon.features.revert.clients import KubernetesRevertClient
+from daemon.cli.output import terminal
+from daemon.revert.clients import KubernetesRevertClient
 from tests.controllers.drivers import ROLLOUT, ROUTE, STABLE, Argo, Flagger, NoController, template, virtual_service
 from tests.controllers.real_release import NAME, cancel_all
 from tests.support.cluster.api import ROOT

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from aiohttp import web
 
-from daemon.protect.settings import build_polling
+from daemon.setup.protect.settings import build_polling
 from tests.controllers.drivers import Flagger, template
 from tests.controllers.real_release import NAME, now
 from tests.support.servers.handler_server import HandlerServer

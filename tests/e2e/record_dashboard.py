@@ -16,7 +16,7 @@ from typing import Any
 
 from playwright.async_api import Page
 
-from daemon.kubernetes.revision_client import read_revision
+from daemon.kubernetes.records.revision_client import read_revision
 from daemon.model.comparison import read_comparison
 from daemon.sandbox.demo.shop import NAME, NAMESPACE
 from daemon.sandbox.demo.stack import LoadProfile, Stack, start_stack

@@ -7,11 +7,11 @@ import random
 import pytest
 import yaml
 
-from daemon.doctor import embedded_config
-from daemon.doctor.documents import Document
-from daemon.model.alert_delivery import choose_drill_labels
-from daemon.model.alert_routing import find_routes
+from daemon.monitoring.alertmanager.alert_delivery import choose_drill_labels
+from daemon.monitoring.alertmanager.alert_routing import find_routes
 from daemon.sandbox.programs.alertmanager import start_alertmanager
+from daemon.setup.doctor import embedded_config
+from daemon.setup.doctor.documents import Document
 from tests.chart.rendering import EVERYTHING, render, the
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.seeds import nightly

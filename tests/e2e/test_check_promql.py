@@ -12,9 +12,9 @@ import pytest
 import yaml
 from aiohttp import web
 
-from daemon import errors
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.processes import Children, free_port, wait_until_ready
+from daemon.util import errors
 from tests.support.builders import release_process
 from tests.support.servers.check_setup import build_target, run, run_failing, run_passing, run_undecided, serving
 from tests.support.servers.external_services import eventually

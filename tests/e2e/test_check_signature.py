@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from aiohttp import test_utils, web
 
-from daemon import errors
+from daemon.util import errors
 from tests.support.cluster.real_programs import real_program
 from tests.support.servers.check_setup import build_target, run, run_failing, run_passing, run_undecided
 from tests.support.servers.real_registries import HTPASSWD, docker_config, program, registries

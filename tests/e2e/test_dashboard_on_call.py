@@ -9,8 +9,8 @@ import time
 import pytest
 from playwright.async_api import expect
 
-from daemon.features.coverage.checker import ProtectionChecker
-from daemon.kubernetes import verdict_fields
+from daemon.detection.coverage.checker import ProtectionChecker
+from daemon.kubernetes.records import verdict_fields
 from daemon.model.comparison import Answers, Counts, Period, Row, StoredComparison
 from daemon.model.protection import Evidence, Link
 from daemon.model.release_memory import ReleaseMemory, Sums

@@ -8,10 +8,10 @@ import time
 import aiohttp
 import pytest
 
-from daemon import errors
-from daemon.features.detection.clients.pod_client import read_pod
-from daemon.features.detection.clients.pod_metrics import PodMetricsClient
-from daemon.features.detection.pod_counter import PodCounter
+from daemon.detection.clients.pod_client import read_pod
+from daemon.detection.clients.pod_metrics import PodMetricsClient
+from daemon.detection.sampling.pod_counter import PodCounter
+from daemon.util import errors
 from tests import exporters
 from tests.support.builders import objects as builders
 from tests.support.cluster.daemon_runner import eventually, running

@@ -1,7 +1,7 @@
 """The release of tests/data/release with real requests: v4.0.0-ga fails at 25%, and v4.0.1-ga becomes the stable
 version.
 
-tests/component/features/stage_driver/test_documented_release.py tests the other stages.
+tests/component/release/stage_driver/test_documented_release.py tests the other stages.
 """
 
 from __future__ import annotations

@@ -12,11 +12,11 @@ from typing import Any
 import pytest
 import yaml
 
-from daemon.parsing import formats
 from daemon.sandbox.demo import timings
 from daemon.sandbox.demo.shop import NAME, NAMESPACE
 from daemon.sandbox.demo.stack import CHECKOUT, Stack, start_stack
 from daemon.sandbox.programs.packages import AlertingBinaries
+from daemon.util.parsing import formats
 from tests.support.builders.objects import Json
 
 pytestmark = pytest.mark.e2e

@@ -9,11 +9,8 @@ from collections import Counter
 import pytest
 
 from daemon.model.route import Route, RouteRef
-from daemon.protect.gateways import scraping
-from daemon.protect.gateways.programs import Program, ProxyPod
-from daemon.protect.gateways.search import Gateway
-from daemon.request_metrics import gateway_rules
-from daemon.request_metrics.gateway_series import (
+from daemon.monitoring.request_metrics import gateway_rules
+from daemon.monitoring.request_metrics.gateway_series import (
     ENVOY_COUNTERS,
     ENVOY_GATEWAY,
     ISTIO,
@@ -22,8 +19,11 @@ from daemon.request_metrics.gateway_series import (
     GatewaySeries,
     Version,
 )
-from daemon.request_metrics.shared_rules import RuleSet
+from daemon.monitoring.request_metrics.shared_rules import RuleSet
 from daemon.settings.analysis import GatewaySettings
+from daemon.setup.protect.gateways import scraping
+from daemon.setup.protect.gateways.programs import Program, ProxyPod
+from daemon.setup.protect.gateways.search import Gateway
 
 pytestmark = pytest.mark.e2e
 

@@ -11,7 +11,7 @@ import aiohttp
 import pytest
 from aiohttp import web
 
-from daemon.clients.alertmanager import AlertmanagerAlerts
+from daemon.monitoring.alertmanager.alerts import AlertmanagerAlerts
 from daemon.sandbox.programs.alertmanager import start_alertmanager
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.processes import Children

@@ -8,10 +8,10 @@ import subprocess
 import pytest
 
 from daemon.model.alert import BOUNDED_ANNOTATION
-from daemon.request_metrics import alert_rules, families
-from daemon.request_metrics.description import SIDECAR, RequestDescription, describe_counter
-from daemon.request_metrics.rule_subjects import MeshWorkloads
-from daemon.request_metrics.shared_rules import RuleSet
+from daemon.monitoring.request_metrics import alert_rules, families
+from daemon.monitoring.request_metrics.description import SIDECAR, RequestDescription, describe_counter
+from daemon.monitoring.request_metrics.rule_subjects import MeshWorkloads
+from daemon.monitoring.request_metrics.shared_rules import RuleSet
 
 pytestmark = pytest.mark.e2e
 

@@ -7,11 +7,11 @@ import subprocess
 
 import pytest
 
-from daemon import errors
 from daemon.model.canary import CanaryRef
-from daemon.request_metrics.alert_rules import rule_groups, share
-from daemon.request_metrics.discovery import describe_series, discovery_queries
-from daemon.request_metrics.shared_rules import RuleSet
+from daemon.monitoring.request_metrics.alert_rules import rule_groups, share
+from daemon.monitoring.request_metrics.discovery import describe_series, discovery_queries
+from daemon.monitoring.request_metrics.shared_rules import RuleSet
+from daemon.util import errors
 from tests.support.builders import samples
 from tests.support.servers.promtool import run
 

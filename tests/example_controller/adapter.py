@@ -1,10 +1,10 @@
 """The I/O of the controller that exists only in tests."""
 
-from daemon import errors
 from daemon.kubernetes.adapter import ObjectReader
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.resources import ObjectKind
+from daemon.util import errors
 from tests.example_controller.controller import EXAMPLE, RELEASES
 
 

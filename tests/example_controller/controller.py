@@ -2,12 +2,12 @@
 
 import enum
 
-from daemon.controllers.controller import ControllerCommands, ControllerTexts, ControllerTraits
-from daemon.controllers.revert_steps import wait_for_rollout
-from daemon.controllers.start_times import correct_analysis_start
 from daemon.model.canary import CanaryPhase
 from daemon.model.resources import Resource
 from daemon.model.steps import Wait
+from daemon.traffic.controllers.controller import ControllerCommands, ControllerTexts, ControllerTraits
+from daemon.traffic.controllers.revert_steps import wait_for_rollout
+from daemon.traffic.controllers.start_times import correct_analysis_start
 
 EXAMPLE = enum.StrEnum("Controller", {"EXAMPLE": "Example"}).EXAMPLE
 RELEASES = Resource("example.test", "v1", "releases", "Release")

@@ -3,7 +3,7 @@
 import asyncio
 import copy
 
-from daemon.kubernetes.flagger import build_webhooks
+from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.sandbox.flagger.canary import Canary, revision_hash
 from daemon.server.authentication import webhook_password
 from tests.histories import argo

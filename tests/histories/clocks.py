@@ -8,7 +8,7 @@ _ERRORS = (-170, -40, 0, 40, 170)
 
 
 class WrongClock:
-    """Implements ``protocols.Clock``. The seed of the run and the name of the machine determine its error."""
+    """Implements ``system.Clock``. The seed of the run and the name of the machine determine its error."""
 
     def __init__(self, loop, machine):
         self._loop = loop

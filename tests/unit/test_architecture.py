@@ -42,7 +42,7 @@ def test_modules_import_only_from_lower_layers() -> None:
     assert result.returncode == 0, result.stdout
 
 
-@pytest.mark.parametrize("package", ["features.gates.checks", "features.notices.notifiers"])
+@pytest.mark.parametrize("package", ["release.gates.checks", "oncall.notices.notifiers"])
 def test_kinds_of_checks_and_channels_do_not_import_each_other(package: str) -> None:
     """Every module with the name ``KIND`` is a kind. The successor of Opsgenie has the same API."""
     sources = {path.stem: path.read_text("utf-8") for path in (DAEMON / package.replace(".", "/")).glob("*.py")}

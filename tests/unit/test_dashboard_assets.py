@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-DASHBOARD = Path(__file__).parents[2] / "daemon/dashboard"
+DASHBOARD = Path(__file__).parents[2] / "daemon/server/dashboard"
 UI = DASHBOARD / "ui"
 STATIC = DASHBOARD / "static"
 

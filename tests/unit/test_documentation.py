@@ -13,12 +13,12 @@ import tomllib
 import pytest
 import yaml
 
-from daemon.features.gates import checks
-from daemon.features.notices import notifiers
-from daemon.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
+from daemon.oncall.notices import notifiers
+from daemon.release.gates import checks
 from daemon.server.api import DashboardServer, QueryApi
 from daemon.server.http_server import HealthEndpoints
 from daemon.server.webhooks import Webhooks
+from daemon.traffic.routing.kinds import FLAGGER_PROVIDERS, ROUTE_KINDS
 from tests.support.docs.documents import DOCS, ROOT, Document, command_parser, documents
 
 PAGES = documents()

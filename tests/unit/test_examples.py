@@ -14,18 +14,18 @@ import pytest
 import yaml
 
 from daemon import settings
-from daemon.core.cluster.policy import discovery
-from daemon.kubernetes import flagger
+from daemon.cluster.policy import discovery
+from daemon.kubernetes.flagger import canary as flagger
 from daemon.model import annotations as model_annotations
 from daemon.model.gate import WebhookType
 from daemon.model.route import CanaryBackends, Route, RouteStatus, percent
-from daemon.ownership import Grants
-from daemon.routing import routes
-from daemon.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, infer_backends
-from daemon.routing.kinds import ROUTE_KINDS
 from daemon.sandbox.kubernetes_api.schemas import prune, validation_errors
 from daemon.sandbox.mesh.istio_routes import translate
 from daemon.settings import Settings
+from daemon.traffic.ownership import Grants
+from daemon.traffic.routing import routes
+from daemon.traffic.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, infer_backends
+from daemon.traffic.routing.kinds import ROUTE_KINDS
 from tests.support.builders import release_process
 from tests.support.builders.backends import canary_backends, parse, restore
 from tests.support.builders.rollouts import read_rollout

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from daemon.options import Regex, Seconds
+from daemon.settings.fields import Regex, Seconds
 from tests.support.docs import generate, reference
 
 

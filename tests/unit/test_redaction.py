@@ -10,10 +10,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from daemon import errors
-from daemon.features.evidence.clients.store import fit_texts, keep_beginning, keep_end
-from daemon.features.evidence.clients.summary import compare_templates
-from daemon.redaction import (
+from daemon.follow_ups.evidence.clients.store import fit_texts, keep_beginning, keep_end
+from daemon.follow_ups.evidence.clients.summary import compare_templates
+from daemon.util import errors
+from daemon.util.redaction import (
     DEFAULT_PATTERNS,
     MAX_LINE_LENGTH,
     RedactionTimeoutError,

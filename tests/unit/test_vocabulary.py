@@ -104,7 +104,7 @@ def test_the_code_contains_no_retired_phrase() -> None:
 
 
 def test_the_dashboard_uses_no_retired_name_or_phrase() -> None:
-    paths = files("daemon/dashboard/ui/src/**/*.ts", "daemon/dashboard/ui/src/**/*.tsx")
+    paths = files("daemon/server/dashboard/ui/src/**/*.ts", "daemon/server/dashboard/ui/src/**/*.tsx")
     texts = {path: path.read_text(encoding="utf-8") for path in paths}
     assert len(texts) > 5
     found = [one for path, text in texts.items() for regex in (NAMES, PHRASES) for one in violations(path, text, regex)]

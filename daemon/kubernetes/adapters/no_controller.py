@@ -2,20 +2,20 @@
 
 import datetime
 
-from daemon import errors
-from daemon.kubernetes import deployments, pod_selectors
 from daemon.kubernetes.adapter import History, Json, SubsetLookup, update_known
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.deployments import read_max_unavailable
-from daemon.kubernetes.pod_templates import list_templates
+from daemon.kubernetes.workloads import deployments, pod_selectors
+from daemon.kubernetes.workloads.deployments import read_max_unavailable
+from daemon.kubernetes.workloads.pod_templates import list_templates
 from daemon.model.annotations import FREEZE, FREEZE_PASSED
 from daemon.model.canary import Canary
 from daemon.model.resources import DEPLOYMENTS, SERVICES, Resource
 from daemon.model.revision import RevertState
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import Service
-from daemon.ownership import Actor
-from daemon.routing.kinds import ROUTE_KINDS
+from daemon.traffic.ownership import Actor
+from daemon.traffic.routing.kinds import ROUTE_KINDS
+from daemon.util import errors
 
 
 class NoControllerAdapter:

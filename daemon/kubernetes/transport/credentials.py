@@ -16,10 +16,10 @@ from typing import Any
 
 import aiohttp
 
-from daemon import errors
 from daemon.kubernetes.transport.kubeconfig import Context, configuration_error
-from daemon.parsing import formats
-from daemon.parsing.lenient import field_text
+from daemon.util import errors
+from daemon.util.parsing import formats
+from daemon.util.parsing.lenient import field_text
 
 _TOKEN_FILE_SECONDS = 60.0
 _PLUGIN_VERSIONS = ("client.authentication.k8s.io/v1", "client.authentication.k8s.io/v1beta1")

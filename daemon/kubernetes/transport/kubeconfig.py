@@ -11,8 +11,8 @@ from typing import Any
 
 import yaml
 
-from daemon import errors
-from daemon.parsing.lenient import field_text
+from daemon.util import errors
+from daemon.util.parsing.lenient import field_text
 
 SERVICE_ACCOUNT = pathlib.Path("/var/run/secrets/kubernetes.io/serviceaccount")
 _SECTIONS = ("cluster", "user", "context")

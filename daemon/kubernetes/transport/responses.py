@@ -12,10 +12,10 @@ from typing import Any
 import aiohttp
 import msgspec
 
-from daemon import errors
-from daemon.concurrency.time_slices import TimeSlices
-from daemon.parsing import json_reader
-from daemon.parsing.lenient import field_text, mapping
+from daemon.util import errors
+from daemon.util.concurrency.time_slices import TimeSlices
+from daemon.util.parsing import json_reader
+from daemon.util.parsing.lenient import field_text, mapping
 
 _FLATTENED_DEPTH = json_reader.MAX_DEPTH + 8
 """Levels that are kept of a list or event that is too deep. An object in it still counts as too deep."""

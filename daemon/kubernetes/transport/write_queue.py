@@ -9,7 +9,7 @@ import collections
 import contextlib
 from collections.abc import AsyncIterator
 
-from daemon.concurrency.ranks import Rank
+from daemon.util.concurrency.ranks import Rank
 
 _MAX_IN_PROGRESS = {Rank.TRAFFIC: 40, Rank.INTENT: 24, Rank.PROGRESS: 8}
 """A write is sent if fewer writes are in progress. The differences keep places free for the lower ranks."""

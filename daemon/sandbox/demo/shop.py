@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from daemon.kubernetes import flagger
+from daemon.kubernetes.flagger import canary as flagger
 from daemon.sandbox.programs.prometheus import Workload
 from daemon.server.authentication import webhook_password
 

@@ -32,13 +32,7 @@ from daemon.sandbox.mesh.envoy import Envoy, start_envoy
 from daemon.sandbox.mesh.istio_routes import translate
 from daemon.sandbox.programs.alertmanager import Alertmanager, start_alertmanager
 from daemon.sandbox.programs.packages import AlertingBinaries
-from daemon.sandbox.programs.processes import (
-    ChildProcess,
-    Children,
-    free_ports,
-    stop,
-    wait_until_ready,
-)
+from daemon.sandbox.programs.processes import ChildProcess, Children, free_ports, stop, wait_until_ready
 from daemon.sandbox.programs.prometheus import Prometheus, start_prometheus
 
 CHECKOUT = Path(__file__).parents[3]

@@ -9,7 +9,7 @@ import re
 from dataclasses import dataclass
 from typing import Any
 
-from daemon.kubernetes import flagger
+from daemon.kubernetes.flagger import canary as flagger
 from daemon.sandbox.flagger.api_client import Json, object_path
 
 GROUP = "flagger.app"

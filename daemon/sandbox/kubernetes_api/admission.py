@@ -10,13 +10,7 @@ import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from daemon.sandbox.kubernetes_api.errors import (
-    JsonObject,
-    bad_request,
-    cause,
-    invalid,
-    unprocessable_patch,
-)
+from daemon.sandbox.kubernetes_api.errors import JsonObject, bad_request, cause, invalid, unprocessable_patch
 from daemon.sandbox.kubernetes_api.managed_fields import timestamp
 from daemon.sandbox.kubernetes_api.resources import Resource, ResourceKey
 from daemon.sandbox.kubernetes_api.targets import Target

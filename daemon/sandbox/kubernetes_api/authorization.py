@@ -13,13 +13,7 @@ from typing import Any
 from daemon.sandbox.kubernetes_api.errors import ApiError, JsonObject, UnknownPathError, bad_request, forbidden
 from daemon.sandbox.kubernetes_api.faults import Faults
 from daemon.sandbox.kubernetes_api.managed_fields import timestamp
-from daemon.sandbox.kubernetes_api.resources import (
-    CLUSTER_ROLE_BINDINGS,
-    CLUSTER_ROLES,
-    RBAC,
-    ROLE_BINDINGS,
-    ROLES,
-)
+from daemon.sandbox.kubernetes_api.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, RBAC, ROLE_BINDINGS, ROLES
 from daemon.sandbox.kubernetes_api.storage import Storage
 from daemon.sandbox.kubernetes_api.targets import split_path
 from daemon.sandbox.kubernetes_api.users import SERVICE_ACCOUNT, User, impersonated_user

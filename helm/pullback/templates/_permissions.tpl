@@ -1,5 +1,5 @@
 {{/*
-The permissions of Pullback in namespaces with canaries. Each verb belongs to a request in daemon/kubernetes or daemon/features/gates/checks.
+The permissions of Pullback in namespaces with canaries. Each verb belongs to a request in daemon/kubernetes or daemon/release/gates/checks.
 There are no wildcards. A new kind of route, check or cleanup that sends a new request needs an entry here.
 */}}
 {{/* A rule for every API group with route kinds. Takes the chart's .Files and the verbs. */}}

@@ -4,8 +4,8 @@ import contextlib
 import itertools
 from unittest import mock
 
-from daemon.features.detection.policy import detection
-from daemon.features.detection.policy.rules import RuleName
+from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.rules import RuleName
 
 OF_REQUESTS = tuple(itertools.takewhile(lambda rule: rule is not RuleName.PODS, RuleName))
 """The other rules need pods, failed reads or a new leader, which the scoreboard lacks."""

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 import yaml
 
-from daemon.cli import terminal as cli_terminal
+from daemon.cli.output import terminal as cli_terminal
 from tests.support.builders import objects as builders
 from tests.support.cluster.canary_setup import CANARIES
 from tests.support.cluster.operators import (

@@ -99,8 +99,8 @@ def test_the_kubectl_plugin_prints_its_own_name(monkeypatch: pytest.MonkeyPatch)
 
 def test_status_imports_nothing_that_only_the_daemon_needs() -> None:
     modules = (
-        "daemon.features.gates.checks",
-        "daemon.core.rollback.reconciler",
+        "daemon.release.gates.checks",
+        "daemon.rollback.reconciler",
         "daemon.server",
         "prometheus_client",
         "structlog",

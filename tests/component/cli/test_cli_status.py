@@ -19,9 +19,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from daemon.cli import wait
+from daemon.cli.commands import wait
 from daemon.model import protection
-from daemon.protect import webhooks
+from daemon.setup.protect import webhooks
 from tests.support.cluster.api import ROOT, Cluster
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
 from tests.support.cluster.cli_runner import Pullback, without_daemon

@@ -4,8 +4,9 @@ import json
 
 import pytest
 
-from daemon.cli import freeze, pipeline_gate, wait
-from daemon.cli.canary_commands import _resume
+from daemon.cli import pipeline_gate
+from daemon.cli.commands import freeze, wait
+from daemon.cli.commands.canary_commands import _resume
 from daemon.model.canary import CanaryRef
 from tests.support.builders import objects
 from tests.support.builders.analyses import STEEP

@@ -82,7 +82,7 @@ SAMPLES = {
 
 TESTED_ELSEWHERE = {
     'kubectl patch canaries.flagger.app VALUE -n VALUE --type=merge -p \'{"spec":{"skipAnalysis":true}}\'': (
-        "component/features/revert/test_revert.py"
+        "component/revert/test_revert.py"
     ),
     "kubectl patch VALUE --type=json VALUE -p VALUE": "component/cli/test_cli.py",
 }

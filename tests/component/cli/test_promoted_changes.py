@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from daemon.cli import status
+from daemon.cli.commands import status
 from daemon.cli.status_reader import Selection
 from daemon.model.version import RESTARTED_AT
 from tests.support.cluster import argo_rollout_setup, incident_setup, pipeline_service, scripted_rollout

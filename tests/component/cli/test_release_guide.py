@@ -1,7 +1,7 @@
 """Follows docs/how-to/release-process.md with the shipped files, the daemon, and a simulated Flagger and kubelet.
 
 The stages are short, and one server answers for all checks. `protect` and `hooks` need an installed chart, so the
-test writes their result itself. tests/component/protect runs them.
+test writes their result itself. tests/component/setup/protect runs them.
 """
 
 import contextlib
@@ -12,7 +12,7 @@ import shlex
 import pytest
 import yaml
 
-from daemon.features.gates.checks import job, templates
+from daemon.release.gates.checks import job, templates
 from daemon.sandbox.flagger.controller import Flagger
 from daemon.server.authentication import webhook_password
 from tests.chart.rendering import render

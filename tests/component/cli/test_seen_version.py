@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from daemon.cli import terminal
+from daemon.cli.output import terminal
 from tests.support.cluster import discovered_canary
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.cli_runner import read

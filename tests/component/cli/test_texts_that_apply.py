@@ -7,9 +7,9 @@ import re
 
 import pytest
 
-from daemon.cli import revert, wait
+from daemon.cli.commands import revert, wait
 from daemon.model import protection
-from daemon.protect import webhooks
+from daemon.setup.protect import webhooks
 from tests.support.builders import objects
 from tests.support.builders.analyses import STEEP
 from tests.support.cluster import discovered_canary

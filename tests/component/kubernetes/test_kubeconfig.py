@@ -13,11 +13,11 @@ import pytest
 import yaml
 from aiohttp import web
 
-from daemon import errors
 from daemon.cli import cluster
 from daemon.kubernetes.transport import kubeconfig
 from daemon.kubernetes.transport.proxies import find_proxy
 from daemon.settings import Settings
+from daemon.util import errors
 from tests.support.cluster.real_programs import real_program
 from tests.support.servers.certificates import certificate
 

@@ -6,7 +6,7 @@ import json
 import aiohttp
 import pytest
 
-from daemon.kubernetes import verdict_fields
+from daemon.kubernetes.records import verdict_fields
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.builders import objects as builders
 from tests.support.cluster import released

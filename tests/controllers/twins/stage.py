@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from daemon.protect import webhooks
 from daemon.server.authentication import webhook_password
+from daemon.setup.protect import webhooks
 from tests.controllers.real_release import cancel_all, collection, process
 from tests.controllers.twins import controllers
 from tests.controllers.twins.plans import Twin

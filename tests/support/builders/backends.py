@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from daemon import ownership
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.route_client import KubernetesRouteClient
 from daemon.model.route import (
@@ -18,8 +17,9 @@ from daemon.model.route import (
     RouteRef,
     Service,
 )
-from daemon.ownership import Grants
-from daemon.routing import routes
+from daemon.traffic import ownership
+from daemon.traffic.ownership import Grants
+from daemon.traffic.routing import routes
 
 
 def canary_backends(

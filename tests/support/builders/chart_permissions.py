@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from daemon.routing.kinds import ROUTE_KINDS
+from daemon.traffic.routing.kinds import ROUTE_KINDS
 
 READ = {"get", "list", "watch"}
 Permissions = dict[str, set[str]]

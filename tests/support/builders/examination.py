@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 from daemon import settings
-from daemon.doctor import documents, engine, examination
-from daemon.doctor.documents import Document
-from daemon.doctor.examination import DoctorContext, Finding, FindingSeverity
+from daemon.setup.doctor import documents, engine, examination
+from daemon.setup.doctor.documents import Document
+from daemon.setup.doctor.examination import DoctorContext, Finding, FindingSeverity
 
 CHECKOUT = Path(__file__).parents[3]
 DATA = CHECKOUT / "tests" / "data" / "doctor"

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from hypothesis import strategies as st
 
-from daemon.core.correlation.canary_identity import CanaryIdentity
-from daemon.core.correlation.canary_index import CanaryIndex, CorrelationResult
+from daemon.cluster.correlation.canary_identity import CanaryIdentity
+from daemon.cluster.correlation.canary_index import CanaryIndex, CorrelationResult
 from daemon.model.alert import DefaultMode, LabelNames
 from daemon.model.canary import CanaryRef
 

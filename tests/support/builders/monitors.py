@@ -3,11 +3,11 @@
 import asyncio
 import types
 
-from daemon.core.cluster.burst import AlertBurst
-from daemon.core.rollback.reconcile_state import ReconcileStates
-from daemon.features.detection.request_monitor import DetectionProfile, MonitorTiming, RequestMonitor
+from daemon.cluster.burst import AlertBurst
+from daemon.detection.request_monitor import DetectionProfile, MonitorTiming, RequestMonitor
 from daemon.model.gate import PromotionPolicy
 from daemon.model.measurements import DetectionLimits
+from daemon.rollback.reconcile_state import ReconcileStates
 from tests.support.builders import samples
 
 

@@ -6,13 +6,13 @@ import dataclasses
 import datetime
 from typing import Any
 
-from daemon.limit.restrictions import LimitFacts
-from daemon.limit.traffic_limit import find_limit
 from daemon.migrations.records import complete_revision
 from daemon.model.canary import AdvanceRequest, Approval, Canary
 from daemon.model.decision import GateSnapshot
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, GateProfile, PromotionPolicy, Stage, WebhookType
 from daemon.model.revision import AnnotationRecord, CanaryRevision, RevisionPhase, WeightRecord
+from daemon.traffic.limit.restrictions import LimitFacts
+from daemon.traffic.limit.traffic_limit import find_limit
 from tests.support.builders import samples
 
 STAGES = (Stage(0, 900), Stage(5, 1800), Stage(25, 1800), Stage(50, 1800))

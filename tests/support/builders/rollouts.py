@@ -1,6 +1,6 @@
 """A canary from only its Rollout, as the daemon has it before it knows the ReplicaSets."""
 
-from daemon.kubernetes.argo_rollouts import build_canary, parse_rollout
+from daemon.kubernetes.argo_rollouts.rollout import build_canary, parse_rollout
 
 
 def read_rollout(document, find_subsets):

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from daemon.model.route import CanaryBackends
-from daemon.routing.kinds import ROUTE_KINDS
+from daemon.traffic.routing.kinds import ROUTE_KINDS
 from tests.support.builders.backends import canary_backends
 
 Json = dict[str, Any]

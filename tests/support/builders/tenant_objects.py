@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from daemon.kubernetes.deployments import read_deployment
+from daemon.kubernetes.workloads.deployments import read_deployment
 from tests.support.builders import objects
 from tests.support.builders.objects import Json, pullback_annotations
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup

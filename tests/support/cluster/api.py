@@ -19,8 +19,8 @@ import pytest
 from kubernetes_asyncio.client import ApiClient, Configuration, CustomObjectsApi
 from kubernetes_asyncio.config import load_kube_config
 
-from daemon.routing.kinds import ROUTE_KINDS
 from daemon.sandbox.kubernetes_api import KubernetesApi
+from daemon.traffic.routing.kinds import ROUTE_KINDS
 from tests.support.cluster.apiserver import ControlPlane
 from tests.support.traffic import traffic_observer
 

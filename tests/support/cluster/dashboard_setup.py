@@ -10,7 +10,7 @@ from pathlib import Path
 import aiohttp
 
 from daemon import settings
-from daemon.cli import dashboard
+from daemon.cli.commands import dashboard
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.cluster.api import CRDS, Cluster
 from tests.support.cluster.canary_setup import CanarySetup

@@ -11,7 +11,7 @@ import pytest
 
 from daemon.app import dependencies, runtime
 from daemon.app.lifecycle import Lifecycle
-from daemon.cli import revert
+from daemon.cli.commands import revert
 from daemon.sandbox.flagger import Flagger
 from daemon.sandbox.kubelet import FakeKubelet
 from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields

@@ -7,7 +7,7 @@ import dataclasses
 import pytest
 import yaml
 
-from daemon.features.coverage import checker
+from daemon.detection.coverage import checker
 from tests.support.cluster import route_shapes
 from tests.support.cluster.canary_setup import DEPLOYMENTS
 from tests.support.cluster.daemon_runner import running

@@ -13,8 +13,8 @@ import sys
 import time
 
 from daemon.app.dependencies import SystemClock, SystemRandom
-from daemon.core.leader.clients import KubernetesLeaseClient
-from daemon.core.leader.election import LeaderElector, Leadership
+from daemon.cluster.leader.clients import KubernetesLeaseClient
+from daemon.cluster.leader.election import LeaderElector, Leadership
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import LeaderElectionConfig
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from daemon.protect import webhooks
+from daemon.setup.protect import webhooks
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.scripted_verdicts import ScriptedVerdicts
 

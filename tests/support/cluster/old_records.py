@@ -4,7 +4,7 @@ import datetime
 import json
 import uuid
 
-from daemon.kubernetes.revision_client import CANARY_LABEL
+from daemon.kubernetes.records.revision_client import CANARY_LABEL
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import ROOT
 

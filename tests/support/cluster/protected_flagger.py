@@ -3,8 +3,8 @@
 import contextlib
 import dataclasses
 
-from daemon.protect import webhooks
 from daemon.server.authentication import webhook_password
+from daemon.setup.protect import webhooks
 from tests.support.cluster.canary_setup import CANARIES
 from tests.support.cluster.daemon_runner import WEBHOOK_SECRET, eventually
 from tests.support.cluster.daemon_with_flagger import DaemonWithFlagger, run_with_flagger

@@ -2,8 +2,8 @@
 
 import contextvars
 
-from daemon.features.enforcement.task import LimitTask
 from daemon.model.verdict import CanaryVerdict, VerdictState
+from daemon.release.enforcement.task import LimitTask
 
 HEALTHY = CanaryVerdict(VerdictState.HEALTHY)
 SUSPECT = CanaryVerdict(VerdictState.SUSPECT, "slow")

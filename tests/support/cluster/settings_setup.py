@@ -2,7 +2,8 @@
 
 import contextlib
 
-from daemon.kubernetes import flagger, revision_client
+from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.records import revision_client
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.finish_setup import phases

@@ -16,8 +16,8 @@ from typing import Any
 import aiohttp
 import pytest
 
-from daemon.routing.kinds import ROUTE_KINDS
 from daemon.sandbox.kubernetes_api import KubernetesApi
+from daemon.traffic.routing.kinds import ROUTE_KINDS
 from tests.chart.rendering import render
 from tests.support.builders.objects import Json
 from tests.support.cluster.api import COLLECTIONS_TO_DELETE, CRDS, Cluster

@@ -4,10 +4,10 @@ import json
 
 from pydantic.json_schema import GenerateJsonSchema
 
-from daemon import options
-from daemon.features.gates import checks
-from daemon.features.notices import notifiers
+from daemon.oncall.notices import notifiers
+from daemon.release.gates import checks
 from daemon.settings import Settings
+from daemon.settings import fields as options
 
 _BOUNDS = {"ge": "minimum", "gt": "exclusiveMinimum", "le": "maximum", "lt": "exclusiveMaximum"}
 

@@ -3,10 +3,10 @@
 import asyncio
 import html
 
-from daemon.cli import status_report
-from daemon.features.notices import cluster_name
-from daemon.features.notices.notifiers import slack_blocks
+from daemon.cli.output import status_report
 from daemon.model.notice import ChannelStyle, NoticeAction
+from daemon.oncall.notices import cluster_name
+from daemon.oncall.notices.notifiers import slack_blocks
 from tests.support.messages import causes
 from tests.support.messages.scenes import build_scenes
 

@@ -8,9 +8,9 @@ from typing import Any
 import aiohttp
 from aiohttp import web
 
-from daemon.clients.prometheus import PrometheusCanaryMetrics
 from daemon.model import measurements
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, SourceLabel
+from daemon.monitoring.prometheus.queries import PrometheusCanaryMetrics
 from tests.support.servers.handler_server import HandlerServer
 
 SPAN = ChartRange(1000, 1060, 15)

@@ -14,13 +14,13 @@ from unittest import mock
 import aiohttp
 from aiohttp import web
 
-from daemon import protocols
 from daemon.app.dependencies import SystemClock
-from daemon.features.gates import checks
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.gate import CheckResult, CheckState, CheckTarget
 from daemon.model.route import Backend, CanaryBackends
+from daemon.release.gates import checks
 
 CANARY = Canary(
     ref=CanaryRef("shop", "podinfo"),

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from aiohttp import web
 
-from daemon.features.notices import notifiers
 from daemon.model.notice import NoticeAction
+from daemon.oncall.notices import notifiers
 from tests.support.servers.notifier_servers import Recorder, Request
 from tests.support.servers.notifier_setup import KINDS, NotifierSample
 

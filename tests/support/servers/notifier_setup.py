@@ -11,13 +11,14 @@ from typing import Any
 
 import aiohttp
 
-from daemon import protocols
 from daemon.app.dependencies import SystemClock
-from daemon.features.notices import notifiers
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model import protocols
 from daemon.model.account import Account
 from daemon.model.notice import Fact, Link, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
+from daemon.oncall.notices import notifiers
 from daemon.sandbox.kubernetes_api import KubernetesApi
+from daemon.util import system
 from tests.support.servers import notifier_servers
 
 UTC = datetime.UTC
@@ -121,7 +122,7 @@ def build_notice(
 
 @contextlib.asynccontextmanager
 async def notifier_dependencies(
-    kubeconfig: Path | None = None, clock: protocols.Clock | None = None
+    kubeconfig: Path | None = None, clock: system.Clock | None = None
 ) -> AsyncIterator[notifiers.NotifierDependencies]:
     """The dependencies of notifiers. Without a kubeconfig, they have no Kubernetes client."""
     async with contextlib.AsyncExitStack() as stack:

@@ -7,8 +7,8 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
-from daemon import protocols
-from daemon.features.notices import notifiers
+from daemon.model import protocols
+from daemon.oncall.notices import notifiers
 from tests.support.servers import notifier_servers, notifier_setup
 
 

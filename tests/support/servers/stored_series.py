@@ -4,8 +4,8 @@ import asyncio
 import contextlib
 import subprocess
 
-from daemon import errors
 from daemon.sandbox.programs.processes import free_ports
+from daemon.util import errors
 from tests.support.servers.promtool import run
 
 

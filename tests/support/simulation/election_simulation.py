@@ -9,9 +9,9 @@ import random
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 
-from daemon import errors
-from daemon.core.leader.election import LeaderElector, Leadership
+from daemon.cluster.leader.election import LeaderElector, Leadership
 from daemon.model.resources import LeaderElectionConfig, LeaderElectionRecord
+from daemon.util import errors
 from tests.support.simulation.virtual_time import VirtualLoop, VirtualTime
 
 EPOCH = datetime.datetime(2024, 5, 1, tzinfo=datetime.UTC)

@@ -119,11 +119,11 @@ class SimulatedLoop(asyncio.BaseEventLoop):
         return self._now
 
     def now(self) -> datetime.datetime:
-        """Return the wall clock. Implements ``protocols.Clock``."""
+        """Return the wall clock. Implements ``system.Clock``."""
         return STARTED_AT + datetime.timedelta(seconds=self._now)
 
     def between(self, low: float, high: float) -> float:
-        """Implements ``protocols.Random``."""
+        """Implements ``system.Random``."""
         return self.random.uniform(low, high)
 
     def create_future(self) -> asyncio.Future[Any]:

@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Callable
 from typing import Any, cast
 
-from daemon.concurrency.time_slices import UpdateQueue
+from daemon.util.concurrency.time_slices import UpdateQueue
 
 
 class SteppedLoop:

@@ -3,9 +3,9 @@
 import math
 from typing import NamedTuple
 
-from daemon import errors
-from daemon.features.detection.clients.pod_client import read_pod
-from daemon.parsing.formats import format_time
+from daemon.detection.clients.pod_client import read_pod
+from daemon.util import errors
+from daemon.util.parsing.formats import format_time
 from tests.support.builders import samples
 from tests.support.traffic.monitored_release import MonitoredRelease
 

@@ -2,7 +2,7 @@
 
 import math
 
-from daemon.features.detection.clients.gateway_counters import GatewayPage
+from daemon.detection.clients.gateway_counters import GatewayPage
 
 
 def read_services(text, count_lost=None):

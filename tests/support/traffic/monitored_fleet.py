@@ -5,9 +5,9 @@ import collections
 import dataclasses
 import math
 
-from daemon import protocols
-from daemon.features.detection.gateway_reader import GatewayReader
-from daemon.features.detection.request_monitor import MonitorTiming
+from daemon.detection.request_monitor import MonitorTiming
+from daemon.detection.sampling.gateway_reader import GatewayReader
+from daemon.model import protocols
 from daemon.model.canary import CanaryRef
 from daemon.model.measurements import MeasuredPod, RequestCounters
 from daemon.model.route import Backend, CanaryBackends

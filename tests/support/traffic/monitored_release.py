@@ -12,15 +12,16 @@ import json
 import math
 import random
 
-from daemon import errors, protocols
-from daemon.features.detection.gateway_reader import GatewayReader
-from daemon.features.detection.request_monitor import MonitorTiming
-from daemon.kubernetes import verdict_fields
+from daemon.detection.request_monitor import MonitorTiming
+from daemon.detection.sampling.gateway_reader import GatewayReader
+from daemon.kubernetes.records import verdict_fields
+from daemon.model import protocols
 from daemon.model.canary import CanaryPhase, Controller
 from daemon.model.measurements import NO_COUNTERS, MeasuredPod, add_up
 from daemon.model.revision import DETECTION_GATE, CheckRecord
 from daemon.model.route import Backend, CanaryBackends
-from daemon.routing import routes
+from daemon.traffic.routing import routes
+from daemon.util import errors
 from tests.support.builders import revision_samples, samples
 from tests.support.builders.monitors import build_monitor
 from tests.support.simulation.virtual_time import run_in_virtual_time

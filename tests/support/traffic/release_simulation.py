@@ -11,8 +11,8 @@ import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from daemon.features.detection.policy import detection
-from daemon.features.detection.policy.detection import Comparison
+from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import Comparison
 from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
 from daemon.model.verdict import VerdictState
 from tests.support.traffic.controller import Controller

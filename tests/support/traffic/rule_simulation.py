@@ -13,8 +13,8 @@ from collections import Counter
 
 import yaml
 
-from daemon.request_metrics.alert_rules import build_group
-from daemon.request_metrics.rule_subjects import ApplicationWorkloads
+from daemon.monitoring.request_metrics.alert_rules import build_group
+from daemon.monitoring.request_metrics.rule_subjects import ApplicationWorkloads
 
 ONSET = 240
 """The second at which a fault can begin."""

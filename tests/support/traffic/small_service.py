@@ -11,16 +11,10 @@ import math
 import random
 from typing import NamedTuple
 
-from daemon.features.detection.clients.status_names import name_status
-from daemon.features.detection.policy import detection
-from daemon.model.measurements import (
-    EndpointCounters,
-    GatewayInterval,
-    PodInterval,
-    RequestCounters,
-    TrafficSplit,
-)
-from daemon.request_metrics import families
+from daemon.detection.clients.status_names import name_status
+from daemon.detection.policy.requests import comparison as detection
+from daemon.model.measurements import EndpointCounters, GatewayInterval, PodInterval, RequestCounters, TrafficSplit
+from daemon.monitoring.request_metrics import families
 from tests.support.traffic.controller import Controller
 
 _WEIGHTS, _STEP_SECONDS, _INTERVAL, _LONGEST_SECONDS = (20, 30, 50), 30, 0.33, 900

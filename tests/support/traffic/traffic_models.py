@@ -8,7 +8,7 @@ import statistics
 from collections import Counter
 from collections.abc import Callable
 
-from daemon.features.detection.policy import detection
+from daemon.detection.policy.requests import comparison as detection
 from daemon.model.measurements import (
     DetectionLimits,
     EndpointCounters,

@@ -9,8 +9,8 @@ import datetime
 import json
 import re
 
-from daemon.protect import webhooks
 from daemon.server.authentication import webhook_password
+from daemon.setup.protect import webhooks
 from tests.support.cluster.daemon_runner import WEBHOOK_SECRET
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT
 from tests.support.simulation import network as simulation

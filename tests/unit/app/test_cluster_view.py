@@ -11,7 +11,7 @@ import pytest
 
 from daemon.model.canary import CanaryPhase, CanaryRef
 from daemon.model.route import CanaryBackends, Route, RouteRef, RouteStatus
-from daemon.routing import routes
+from daemon.traffic.routing import routes
 from tests.support.builders import objects as builders
 from tests.support.builders.objects import Json
 from tests.support.cluster import argo_rollout_setup, discovered_canary

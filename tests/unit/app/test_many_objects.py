@@ -11,17 +11,12 @@ from collections.abc import Callable
 
 import pytest
 
-from daemon.core.cluster.canary_discovery import CanaryDiscovery
-from daemon.core.cluster.indexes import MAX_CANARY_BACKENDS, MAX_FOREIGN_BACKENDS, MAX_FOREIGN_ROUTES
-from daemon.core.cluster.policy.discovery import (
-    CANARY_TOO_LARGE,
-    MAX_DECLARED_BACKENDS,
-    MAX_DECLARING_ROUTES,
-    RouteClaim,
-)
+from daemon.cluster.canary_discovery import CanaryDiscovery
+from daemon.cluster.indexes import MAX_CANARY_BACKENDS, MAX_FOREIGN_BACKENDS, MAX_FOREIGN_ROUTES
+from daemon.cluster.policy.discovery import CANARY_TOO_LARGE, MAX_DECLARED_BACKENDS, MAX_DECLARING_ROUTES, RouteClaim
 from daemon.model.canary import CanaryRef
 from daemon.model.route import CanaryBackends, RouteRef
-from daemon.routing.kind import MAX_BACKENDS
+from daemon.traffic.routing.kind import MAX_BACKENDS
 from tests.support.builders import objects as builders
 from tests.support.builders.objects import Json
 from tests.support.builders.tenant_objects import gateway_route, to, virtual_service

@@ -7,13 +7,14 @@ from unittest import mock
 
 import pytest
 
-from daemon import errors
-from daemon.cli import cluster, revert, rollback_commands
-from daemon.features.revert.policy import ChosenVersion
-from daemon.features.revert.policy.restoration import NOTHING
+from daemon.cli import cluster
+from daemon.cli.commands import revert, rollback_commands
 from daemon.model.canary import Controller
 from daemon.model.revision import PodTemplate
 from daemon.model.steps import Wait
+from daemon.revert.policy import ChosenVersion
+from daemon.revert.policy.restoration import NOTHING
+from daemon.util import errors
 from tests.support.builders import samples
 from tests.support.messages.scene import Scene
 

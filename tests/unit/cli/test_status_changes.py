@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from daemon.cli.status_changes import ChangeReader
-from daemon.kubernetes import flagger
+from daemon.kubernetes.flagger import canary as flagger
 from tests.support.builders.rollouts import read_rollout
 from tests.support.cluster import controller_recordings
 

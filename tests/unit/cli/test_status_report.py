@@ -8,10 +8,10 @@ import re
 
 import pytest
 
-from daemon.cli import status_report, terminal
+from daemon.cli.output import status_report, terminal
 from daemon.cli.status_reader import CanaryRow, Overview
-from daemon.features.status.policy.canary_health import CanaryHealth, HealthState
 from daemon.model.canary import CanaryRef
+from daemon.oncall.status.policy.canary_health import CanaryHealth, HealthState
 from tests.support.builders import samples
 from tests.support.cluster.api import ROOT
 
@@ -106,7 +106,7 @@ def test_texts_of_the_cluster_stay_texts() -> None:
 
 
 def test_the_dashboard_has_the_same_labels() -> None:
-    source = (ROOT / "daemon/dashboard/ui/src/format.ts").read_text(encoding="utf-8")
+    source = (ROOT / "daemon/server/dashboard/ui/src/format.ts").read_text(encoding="utf-8")
     labels = dict(re.findall(r'"([a-z-]+)": \{ label: "([^"]+)"', source))
     assert {state.value: label for state, label in status_report.STATE_LABELS.items()} == {
         state: label.lower() for state, label in labels.items()

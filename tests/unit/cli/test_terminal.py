@@ -2,7 +2,7 @@
 
 import pytest
 
-from daemon.cli import terminal
+from daemon.cli.output import terminal
 
 
 @pytest.mark.parametrize("write", [terminal.print_text, terminal.print_error, terminal.print_warning])

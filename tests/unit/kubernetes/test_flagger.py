@@ -9,15 +9,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.features.gates.policy import approvals
-from daemon.features.history.policy.annotations import record_annotations
-from daemon.kubernetes import flagger
-from daemon.kubernetes.flagger import read_canary
+from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import read_canary
 from daemon.model import annotations as model_annotations
 from daemon.model.canary import Canary
 from daemon.model.decision import Reason
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import AnnotationRecord
+from daemon.release.gates.policy import approvals
+from daemon.release.history.policy.annotations import record_annotations
 from tests.support.builders import revision_samples, samples
 
 UNTIL = "2026-11-23T11:00:00Z"

@@ -6,10 +6,10 @@ from unittest import mock
 
 import pytest
 
-from daemon import errors
 from daemon.kubernetes.informer import Informer, Informers, InformerTiming
 from daemon.kubernetes.list_turns import ListTurns
 from daemon.model.resources import CANARIES
+from daemon.util import errors
 from tests.support.simulation.network import in_virtual_time
 
 

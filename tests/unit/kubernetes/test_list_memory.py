@@ -6,10 +6,10 @@ import json
 from collections.abc import AsyncIterator
 from typing import Any, cast
 
-from daemon.concurrency.ranks import Rank
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.transport.responses import Page, decode_page
 from daemon.model.resources import PODS
+from daemon.util.concurrency.ranks import Rank
 
 PAGES = 100
 

@@ -8,7 +8,7 @@ import json
 import pytest
 
 from daemon.kubernetes.transport import responses
-from daemon.parsing import json_reader
+from daemon.util.parsing import json_reader
 
 DEEP = '{"a":' * 5_000 + "1" + "}" * 5_000
 

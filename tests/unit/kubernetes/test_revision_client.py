@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from daemon.kubernetes import revision_client
+from daemon.kubernetes.records import revision_client
 from daemon.migrations import records
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.notice import DeliveryState

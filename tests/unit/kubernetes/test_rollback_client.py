@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.kubernetes import rollback_client
+from daemon.kubernetes.records import rollback_client
 from daemon.model.rollback import (
     AlertRecord,
     Condition,

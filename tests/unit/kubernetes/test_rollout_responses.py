@@ -1,8 +1,8 @@
 """The answer to a write can be newer than everything that the watch has delivered."""
 
-from daemon.kubernetes.adapters.argo_rollouts import ArgoRolloutsAdapter
+from daemon.kubernetes.argo_rollouts.adapter import ArgoRolloutsAdapter
 from daemon.model.canary import CanaryPhase
-from daemon.ownership import Actor
+from daemon.traffic.ownership import Actor
 from tests.histories import argo
 from tests.support.builders.rollouts import read_rollout
 

@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from daemon.kubernetes import verdict_fields
+from daemon.kubernetes.records import verdict_fields
 from daemon.model import release_memory as stored
 from daemon.model.measurements import Harm
 from daemon.model.verdict import CanaryVerdict, Strike, VerdictState

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.model.alert import AlertAction, PolicyRule, find_rule
-from daemon.parsing.matchers import Matcher
+from daemon.util.parsing.matchers import Matcher
 
 MATCHED: list[tuple[str, dict[str, str], bool]] = [
     ('severity="critical"', {"severity": "critical"}, True),

@@ -6,9 +6,9 @@ from typing import Any
 
 from hypothesis import given
 
-from daemon.routing import routes
 from daemon.sandbox.mesh.gateway_routes import UnsupportedRouteError, translate_http_routes
 from daemon.sandbox.mesh.gateway_status import CONTROLLER, accepted_parents, rejected_parents
+from daemon.traffic.routing import routes
 from tests.support.builders import gateway_strategies
 from tests.support.builders.backends import parse
 

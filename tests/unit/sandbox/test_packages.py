@@ -6,12 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from daemon.sandbox.programs.packages import (
-    AlertingUnavailableError,
-    default_cache,
-    find_alerting,
-    find_binaries,
-)
+from daemon.sandbox.programs.packages import AlertingUnavailableError, default_cache, find_alerting, find_binaries
 
 
 def put_programs(folder: Path, *names: str) -> Path:

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from daemon.errors import ConfigurationError
 from daemon.server.authentication import TokenAuthenticator, WebhookAuthenticator, webhook_password
+from daemon.util.errors import ConfigurationError
 
 
 def authenticator(folder: Path, *, anonymous: bool = False, **files: str) -> TokenAuthenticator:

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.clients.alertmanager import BadRequestError
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import WebhookType
+from daemon.monitoring.alertmanager.alerts import BadRequestError
 from daemon.server.webhooks import parse_flagger_webhook
 
 PAYLOAD = {"name": "podinfo", "namespace": "shop", "phase": "Progressing", "checksum": "58b65dd85"}

@@ -11,11 +11,11 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.errors import ConfigurationError
-from daemon.features.gates import checks
 from daemon.model import gate
 from daemon.model.alert import AlertAction, LabelNames
+from daemon.release.gates import checks
 from daemon.settings import Settings, load
+from daemon.util.errors import ConfigurationError
 
 SHIPPED = Path(__file__).parents[3] / "config" / "pullback.yaml"
 

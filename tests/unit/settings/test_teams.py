@@ -4,12 +4,13 @@ import json
 
 import pytest
 
-from daemon import errors, settings
-from daemon.features.gates import checks
+from daemon import settings
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import RuleThresholds
 from daemon.model.route import Backend, CanaryBackends
+from daemon.release.gates import checks
 from daemon.settings import shared
+from daemon.util import errors
 from tests.support.builders import samples
 
 

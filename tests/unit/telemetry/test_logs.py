@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 from structlog.testing import capture_logs
 
-from daemon import errors
 from daemon.model.gitops import GitOpsOwner, WeightDrift
 from daemon.model.resources import CANARIES, ROLLBACKS
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.steps import SetRouteToZero, StepResult
 from daemon.telemetry.logs import Logs, configure
+from daemon.util import errors
 from tests.support.builders import samples
 
 APPS = GitOpsOwner(FollowUpKind.KUSTOMIZATION, "flux-system", "apps")

@@ -4,9 +4,9 @@ import asyncio
 import dataclasses
 from unittest import mock
 
-from daemon import protocols
-from daemon.features.detection import request_monitor
-from daemon.features.detection.gateway_reader import GatewayReader
+from daemon.detection import request_monitor
+from daemon.detection.sampling.gateway_reader import GatewayReader
+from daemon.model import protocols
 from daemon.model.canary import CanaryPhase, CanaryRef, Controller
 from daemon.model.measurements import MeasuredPod
 from daemon.model.release_memory import OutagePhase

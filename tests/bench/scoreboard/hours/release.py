@@ -3,13 +3,13 @@
 import asyncio
 import dataclasses
 
-from daemon import errors
-from daemon.features.detection import request_monitor
-from daemon.features.detection.gateway_reader import GatewayReader
-from daemon.features.detection.request_monitor import MonitorTiming
+from daemon.detection import request_monitor
+from daemon.detection.request_monitor import MonitorTiming
+from daemon.detection.sampling.gateway_reader import GatewayReader
 from daemon.model.canary import CanaryPhase, Controller
 from daemon.model.release_memory import OutagePhase
 from daemon.model.verdict import VerdictState
+from daemon.util import errors
 from tests.bench.scoreboard.hours import contract, scenarios, twin
 from tests.bench.scoreboard.hours.contract import Outcome
 from tests.bench.scoreboard.hours.scenarios import Scenario

@@ -1,1 +1,0 @@
-"""HTTP clients for systems other than the Kubernetes API."""

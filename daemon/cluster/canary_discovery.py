@@ -1,0 +1,613 @@
+"""Updates canaries without a controller when route objects, DestinationRules or Deployments change.
+
+Each change rebuilds the canaries that it can concern from the objects in the store. Only the relations between objects
+are remembered. A Service that belongs to a canary with a controller is skipped.
+"""
+
+import dataclasses
+import itertools
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from typing import Any
+
+from daemon.cluster.cache import ClusterCache
+from daemon.cluster.indexes import discard
+from daemon.cluster.policy import discovery, revisions
+from daemon.cluster.policy.discovery import RouteClaim
+from daemon.cluster.service_names import ServiceNames
+from daemon.model import annotations
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Workload
+from daemon.model.resources import FLAGGER_CANARY
+from daemon.model.revision import CanaryRevision
+from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, Service, ServiceSubsets, used_backends
+from daemon.model.service import ServiceSpec
+from daemon.traffic import ownership
+from daemon.traffic.routing import routes
+from daemon.traffic.routing.backends import base_name
+from daemon.traffic.routing.kinds.nginx_ingress import find_main_backends
+from daemon.util.concurrency.time_slices import END_SLICE, UpdatePriority, UpdateQueue
+
+_MAX_QUICK_BACKENDS = 200
+"""In all route objects of a canary. More of them need the time slices of a rebuild."""
+_MAX_ORIGINAL_VALUES = 200
+"""Discovery reads at most this many original values of a route object to find the canary that was rolled back."""
+
+
+class CanaryDiscovery:
+    """The store calls this for each change. It puts canaries into the store and removes them."""
+
+    def __init__(
+        self,
+        store: ClusterCache,
+        updates: UpdateQueue,
+        names: ServiceNames,
+        has_replica_canary: Callable[[Workload, Workload | None], bool],
+    ) -> None:
+        self._store = store
+        self._names = names
+        self._has_replica_canary = has_replica_canary
+        self._updates = updates
+        self._outdated: set[RouteRef] = set()
+        """Route objects whose canary waits for a rebuild."""
+        self.refusals: dict[RouteRef, str] = {}
+        """Route objects that cannot declare their canary, with the reason."""
+        self._earlier: dict[RouteRef, tuple[object, CanaryBackends | None]] = {}
+        """Input and result of ``_declared_before_rollback``."""
+        self._primaries: dict[RouteRef, RouteClaim | None] = {}
+        """The primary route of each route object's canary, ``None`` without a canary. Valid until the next change."""
+        self._claims: dict[RouteRef, RouteClaim] = {}
+        self._by_backend: defaultdict[Backend, set[RouteRef]] = defaultdict(set)
+        self._by_service: defaultdict[Service, set[RouteRef]] = defaultdict(set)
+        self._by_workload: defaultdict[tuple[str, str], set[RouteRef]] = defaultdict(set)
+        """Claims whose canary pods run in the same Deployment, as (namespace, name)."""
+        self._by_workload_key: defaultdict[tuple[str, str], set[RouteRef]] = defaultdict(set)
+        """Claims by the Deployments that can run their pods, as (namespace, ``workload_keys``)."""
+        self._by_name: defaultdict[CanaryRef, set[RouteRef]] = defaultdict(set)
+        self._canary_of: dict[RouteRef, CanaryRef] = {}
+        self._routes_of: defaultdict[CanaryRef, set[RouteRef]] = defaultdict(set)
+        """The inverse of ``_canary_of``."""
+        self._rules: dict[tuple[str, str], ServiceSubsets] = {}
+        self._rules_of: defaultdict[Service, dict[tuple[str, str], ServiceSubsets]] = defaultdict(dict)
+
+    # -- changes
+
+    def routes_changed(self, refs: Iterable[RouteRef]) -> None:
+        """These route objects have changed, or the grants or records that their declarations depend on."""
+        self._updates.add(self._update_claim, refs)
+
+    def follow_weights(self, route: Route, ref: CanaryRef) -> bool:
+        """Updates the only canary of an object whose declaration is the same. False if that needs a rebuild."""
+        claim, canary = self._claims.get(route.ref), self._store.canary(ref)
+        if claim is None or canary is None or self._canary_of.get(route.ref) != ref or route.uid != canary.uid:
+            return bool(route.controller_owner) and canary is not None and canary.has_controller
+        workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
+        if workload is None or canary.hold is not None or claim.backends != discovery.declared_backends(route):
+            return False
+        if self._awaits_weight(canary):
+            return False
+        if canary.resource_version != claim.route.resource_version:
+            return False  # it has the annotations from the answer to a write
+        if sum(one.size for one in self._store.routes(canary)) > _MAX_QUICK_BACKENDS:
+            return False
+        paths = self._store.status(route, claim.backends).paths
+        if not paths or claim.weighted != any(path.weighted for path in paths):
+            return False
+        self._claims[route.ref] = dataclasses.replace(claim, route=route)
+        self._primaries.clear()
+        at_zero = all(status.at_zero for status in self._store.statuses(canary.backends))
+        staged = canary.stage_driven and not self._is_finished(canary.ref, workload)
+        phase = discovery.find_phase(at_zero=at_zero, staged=staged, workload=workload, stable=stable)
+        self._store.put_canary(
+            dataclasses.replace(canary, phase=phase, resource_version=route.resource_version, observed_traffic_end=None)
+        )
+        return True
+
+    def services_changed(self, services: Iterable[Service]) -> None:
+        """A route object that describes no canary itself sends requests to these Services, or no longer does."""
+        self._updates.add(self._rebuild_service, (one for one in services if one in self._by_service))
+
+    def service_spec_changed(self, service: Service) -> None:
+        """Its selector can lead to another Deployment, and its protection can make an Ingress a stand-in."""
+        self.routes_changed(self._by_service.get(service, ()))
+        self._update_stand_ins([service])
+
+    def hosts_changed(self, route: Route) -> None:
+        """A canary Ingress takes its stable backend from the main Ingress of the same host."""
+        self.routes_changed(other.ref for other in self._store.routes_with_same_hosts(route) if other.is_alternative)
+
+    def workload_changed(self, *versions: Workload) -> None:
+        """A Deployment before the change, after it, or both."""
+        for one in versions:
+            for key in (one.name, discovery.application_key(one)):
+                refs = self._by_workload_key.get((one.namespace, key), ())
+                self._updates.add(self._update_workload, refs)
+
+    def controller_changed(self, canary: CanaryRef, services: Iterable[Service]) -> None:
+        """A controller's canary takes or frees its name and its Services."""
+        self.routes_changed(ref for service in services for ref in self._by_service.get(service, ()))
+        self._request_rebuild({*self._by_name.get(canary, ()), *self._routes_of.get(canary, ())})
+
+    def record_changed(self, canary: CanaryRef) -> None:
+        """A rollback has become active, or has ended. It decides between objects, and keeps a stable backend."""
+        refs = self._by_name.get(canary, set()) | self._routes_of.get(canary, set())
+        refs &= self._claims.keys()
+        is_alone = len(refs) == 1 and refs == self._routes_of.get(canary)
+        if not (is_alone and all(self._claims[one].backends.has_stable for one in refs)):
+            self._request_rebuild(refs)
+
+    def release_changed(self, record: CanaryRevision) -> None:
+        """It is new, or has another phase. It can describe a canary that its route object no longer names."""
+        canary = self._store.canary(record.canary)
+        named = RouteRef(record.canary_kind.kind, record.namespace, record.stored_name or record.canary.name)
+        self.routes_changed({named, canary.own_route if canary is not None else named})
+
+    def rebuild_first(self, canary: CanaryRef) -> None:
+        """Moves a pending rebuild of this canary before those of other canaries."""
+        with self._updates.change(canary.namespace):
+            self._request_rebuild(self._outdated & self._routes_of.get(canary, set()))
+
+    def find_canaries(self, service: Service) -> set[CanaryRef]:
+        """Those that use the Service for one of their versions."""
+        return {self._canary_of[ref] for ref in self._by_service.get(service, ()) if ref in self._canary_of}
+
+    def rule(self, namespace: str, name: str) -> ServiceSubsets | None:
+        """Returns the latest version of a DestinationRule."""
+        return self._rules.get((namespace, name))
+
+    def subsets(self, backends: CanaryBackends) -> dict[Service, dict[str, Mapping[str, str]]]:
+        """The pod labels of all subsets, for those Services of a canary that have a DestinationRule."""
+        return {
+            service: {name: labels for rule in self._rules_of[service].values() for name, labels in rule.labels.items()}
+            for service in {*backends.services, *(one.key for one in backends.stable)}
+            if service in self._rules_of
+        }
+
+    def set_rule(self, namespace: str, name: str, rule: ServiceSubsets | None) -> None:
+        """Adds or replaces a DestinationRule. ``None`` removes it."""
+        if rule == self.rule(namespace, name):
+            return
+        before = self._rules.pop((namespace, name), None)
+        if before is not None:
+            del self._rules_of[before.service][namespace, name]
+            if not self._rules_of[before.service]:
+                del self._rules_of[before.service]
+        if rule is not None:
+            self._rules[namespace, name] = self._rules_of[rule.service][namespace, name] = rule
+        with self._updates.change(namespace):
+            for one in filter(None, (before, rule)):
+                self._updates.add(self._update_workload, self._by_service.get(one.service, ()))
+
+    # -- claims and their relations
+
+    def _update_claim(self, ref: RouteRef) -> Iterator[object]:
+        self._earlier.pop(ref, None)
+        if (route := self._store.route(ref)) is not None and route.is_large:
+            for fill_cache in (self._declared_before_rollback, self._build_claim):
+                yield END_SLICE
+                fill_cache(route)
+            yield END_SLICE
+        self.refusals.pop(ref, None)
+        route = self._store.route(ref)
+        claim = self._build_claim(route) if route is not None else None
+        for changed in filter(None, (self._claims.get(ref), claim)):
+            self._update_stand_ins(() if changed.is_stand_in else _list_services(changed.backends))
+            self.services_changed(backend.key for backend in changed.backends.stable)  # another can get the name
+        self._forget(ref)
+        if claim is not None:
+            self._remember(claim)
+        elif ref in self._canary_of:
+            self._updates.add(self._drop_canary, [self._canary_of[ref]])
+            self._assign(ref, None)
+
+    def _update_stand_ins(self, services: Iterable[Service]) -> None:
+        """The main Ingresses of these Services can begin or cease to stand in for a canary."""
+        mains = (route.ref for service in services for route in self._store.main_ingresses(service))
+        self.routes_changed(ref for ref in mains if ref not in self._claims or self._claims[ref].is_stand_in)
+
+    def _build_claim(self, route: Route) -> RouteClaim | None:
+        declared, is_stand_in, is_annotated = discovery.declared_backends(route), False, discovery.is_annotated(route)
+        if declared is not None and route.is_alternative and not declared.has_stable:
+            mains = find_main_backends(route, declared.canary, self._store.routes_with_same_hosts(route))
+            # A Service that can lead to the canary of a controller is no stable version.
+            declared = discovery.with_stable(declared, (main for main in mains if not self._store.is_managed(main.key)))
+        if declared is None and not route.controller_owner:
+            # A rollback can have replaced the backends that declared the canary.
+            declared = self._declared_before_rollback(route)
+            if declared is None:
+                is_stand_in = route.ref.kind == "Ingress"
+                expected = self._expect_for_ingress(route) if is_stand_in else self._expect_for_route(route)
+                # One deployment can remove the canary and make its version the stable one.
+                described = self._find_described_revision(route, expected)
+                route = discovery.add_recorded_annotations(route, described)
+                # Each route object of the service finds that record. A closed opt-in route must not become the primary.
+                is_annotated |= described is not None and discovery.is_named_by(described, route)
+                declared = discovery.declared_backends(route) or expected
+        recorded = discovery.find_recorded_stable(route, declared, self._list_revisions(route.ref))
+        declared = recorded or declared
+        backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
+        if refusal:
+            self.refusals[route.ref] = refusal
+        if backends is None:
+            return None
+        weighted = any(path.weighted for path in self._store.status(route, backends).paths)
+        named = discovery.named_workloads(route, backends.namespace, self._store.grants)
+        claim = RouteClaim(
+            route,
+            backends,
+            is_annotated,
+            weighted,
+            named=named,
+            is_stand_in=is_stand_in,
+            is_stable_recorded=recorded is not None,
+            selected_applications=discovery.list_selected_applications(self._find_specs(_list_services(backends))),
+        )
+        return dataclasses.replace(claim, workload=self._find_workload_name(claim))
+
+    def _expect_for_route(self, route: Route) -> CanaryBackends | None:
+        """A rollback can remove the canary from its route before any record says what the route has named."""
+        is_pending = discovery.has_pending_revision(self._list_revisions(route.ref), route.ref.kind)
+        return discovery.expected_backends(route, route.services if is_pending else ())
+
+    def _expect_for_ingress(self, route: Route) -> CanaryBackends | None:
+        """``None`` while another route object describes a canary of the same stable Service."""
+        protected = {(spec.namespace, spec.name) for spec in self._find_specs(route.services) if spec.protected_canary}
+        expected = discovery.expected_backends(route, protected)
+        if expected is None:
+            return None
+        others = {ref for backend in expected.stable for ref in self._by_service.get(backend.key, ())} - {route.ref}
+        return expected if all(self._claims[ref].is_stand_in for ref in others) else None
+
+    def _find_specs(self, services: Iterable[Service]) -> list[ServiceSpec]:
+        return list(filter(None, (self._store.services(namespace).get(name) for namespace, name in services)))
+
+    def _list_revisions(self, route: RouteRef) -> tuple[CanaryRevision, ...]:
+        """Those of the service that the name of this object finds."""
+        return self._store.revisions(self._store.find_ref(_canary_ref(route)))
+
+    def _find_described_revision(self, route: Route, expected: CanaryBackends | None) -> CanaryRevision | None:
+        """The last release of this object. For an Ingress, that of the service for which it stands in."""
+        if route.ref.kind == "Ingress":
+            last = self._names.find_last_release(min(expected.stable).key) if expected is not None else None
+            return last if last is not None and last.canary_kind.kind == "Ingress" else None
+        records = self._list_revisions(route.ref)
+        return discovery.find_described_revision(one for one in records if one.canary_kind.kind == route.ref.kind)
+
+    def _declared_before_rollback(self, route: Route) -> CanaryBackends | None:
+        originals = self._store.original_values(route.ref)
+        key = route.resource_version, originals
+        if not originals:
+            return None
+        if route.ref not in self._earlier or self._earlier[route.ref][0] != key:
+            before = routes.undo_rollback(route, originals[:_MAX_ORIGINAL_VALUES])
+            self._earlier[route.ref] = key, discovery.declared_backends(before) if before is not None else None
+        return self._earlier[route.ref][1]
+
+    def _find_workload_name(self, claim: RouteClaim) -> str:
+        named, _ = claim.named
+        found = self._find_workload(claim.backends, named, stable=False)
+        return found.name if found is not None else discovery.expected_workload(named, claim.backends.canary)
+
+    def _find_workload(self, backends: CanaryBackends, named: str, *, stable: bool) -> Workload | None:
+        group = backends.stable if stable else backends.canary
+        workloads = self._store.workloads(backends.namespace)
+        labels = {**self._find_selector(group), **self._find_labels(group)}
+        found = discovery.find_workload(named, group, labels, workloads, stable=stable)
+        if stable or named:
+            return found
+        # After a promotion, the stable pods can have the labels of the canary's subset or Service.
+        of_stable = discovery.find_workload(
+            "", backends.stable, self._find_selector(backends.stable), workloads, stable=True
+        )
+        return None if found is of_stable else found
+
+    def _find_selector(self, backends: Iterable[Backend]) -> Mapping[str, str]:
+        specs = self._find_specs(sorted(backend.key for backend in backends))
+        return next((spec.selector for spec in specs), {})
+
+    def _find_labels(self, backends: Iterable[Backend]) -> Mapping[str, str]:
+        wanted = frozenset(backends)
+        services = sorted({one.key for one in wanted})
+        rules = [rule for service in services for rule in self._rules_of.get(service, {}).values()]
+        return discovery.subset_labels(wanted, rules)
+
+    def _update_workload(self, ref: RouteRef) -> None:
+        """Finds the Deployment of a route object again. A different Deployment can merge or split canaries."""
+        claim = self._claims.get(ref)
+        if claim is not None and (workload := self._find_workload_name(claim)) != claim.workload:
+            self._forget(ref)
+            self._remember(dataclasses.replace(claim, workload=workload))
+        self._request_rebuild([ref], UpdatePriority.REBUILD)
+
+    def _index_entries(self, claim: RouteClaim) -> list[tuple[dict[Any, set[RouteRef]], Hashable]]:
+        backends, owner = claim.backends, claim.owner
+        keys = discovery.workload_keys(backends, claim.named) | claim.selected_applications
+        return [
+            *((self._by_backend, one) for one in backends.canary),
+            *((self._by_service, one) for one in _list_services(backends)),
+            *((self._by_workload_key, (owner, key)) for key in keys),
+            *([(self._by_workload, (owner, claim.workload))] if claim.workload else []),
+            (self._by_name, _canary_ref(claim.route.ref)),
+        ]
+
+    def _remember(self, claim: RouteClaim) -> None:
+        self._claims[claim.route.ref] = claim
+        for index, key in self._index_entries(claim):
+            index[key].add(claim.route.ref)
+        self._request_rebuild([claim.route.ref])
+
+    def _forget(self, ref: RouteRef) -> None:
+        claim = self._claims.pop(ref, None)
+        if claim is None:
+            return
+        for index, key in self._index_entries(claim):
+            discard(index, key, ref)
+        # The objects of one index entry belong to one canary, so the rebuild needs only one of them.
+        related = [
+            *map(self._by_backend.get, claim.backends.canary),
+            self._by_workload.get((claim.owner, claim.workload)),
+        ]
+        self._request_rebuild(next(iter(refs)) for refs in related if refs)
+        self._request_rebuild(self._by_name.get(_canary_ref(ref), ()))
+
+    def _find_related(self, claim: RouteClaim) -> set[RouteRef]:
+        """All route objects of the same canary: connected by a canary backend or by the Deployment of its pods."""
+        found, pending = {claim.route.ref}, [claim]
+        backends, workloads = set[Backend](), set[tuple[str, str]]()
+        while pending:
+            one = pending.pop()
+            # Each connection is followed once. A canary can have thousands of route objects with the same backend.
+            buckets = [self._by_backend.get(backend, set()) for backend in one.backends.canary - backends]
+            backends |= one.backends.canary
+            workload = one.owner, one.workload
+            if one.workload and workload not in workloads:
+                workloads.add(workload)
+                buckets.append(self._by_workload.get(workload, set()))
+            for ref in set().union(*buckets) - found:
+                found.add(ref)
+                pending.append(self._claims[ref])
+        return found
+
+    # -- canaries
+
+    def _rebuild_service(self, service: Service) -> None:
+        self._request_rebuild(self._by_service.get(service, ()), UpdatePriority.REBUILD)
+
+    def _request_rebuild(self, refs: Iterable[RouteRef], priority: UpdatePriority = UpdatePriority.INDEX) -> None:
+        self._primaries.clear()
+        requested = set(refs)
+        self._outdated |= requested
+        self._updates.add(self._rebuild, requested, priority)
+
+    def _rebuild(self, first: RouteRef) -> Iterator[object]:
+        """Rebuilds the canary of a route object, unless this was done for another of its objects."""
+        if first in self._outdated and first in self._claims:
+            claims = [self._claims[one] for one in self._find_related(self._claims[first])]
+            yield None
+            if not discovery.is_too_large(one.backends for one in claims):
+                # Computes the statuses that ``_build_canary`` needs in time slices.
+                statuses = self._store.statuses(self._add_stable(discovery.merge_backends(claims), None))
+                yield from itertools.takewhile(lambda status: status.at_zero, statuses)
+        pending, done = [first] if first in self._outdated else [], set[RouteRef]()
+        self._outdated.discard(first)
+        while pending:
+            ref = pending.pop()
+            if ref in done or ref not in self._claims:
+                continue
+            group = self._find_related(self._claims[ref])
+            done |= group
+            self._outdated -= group
+            self._put_canary(group)
+            # A name that this canary takes or frees can change the canary of another object with the same name.
+            pending += {other for ref in group for other in self._by_name[_canary_ref(ref)]} - done
+            yield None
+
+    def _put_canary(self, group: set[RouteRef]) -> None:
+        claims = [self._claims[ref] for ref in group]
+        before = {self._canary_of[ref] for ref in group if ref in self._canary_of}
+        is_too_large = discovery.is_too_large(one.backends for one in claims)
+        canary = None if is_too_large else self._build_canary(claims)
+        for ref in group:
+            if is_too_large:
+                self.refusals.setdefault(ref, discovery.CANARY_TOO_LARGE)
+            elif self.refusals.get(ref) == discovery.CANARY_TOO_LARGE:
+                del self.refusals[ref]
+            self._assign(ref, canary.ref if canary is not None else None)
+        for gone in sorted(before):
+            self._drop_canary(gone)
+        if canary is not None:
+            self._store.put_canary(canary)
+
+    def _assign(self, ref: RouteRef, canary: CanaryRef | None) -> None:
+        before = self._canary_of.pop(ref, None)
+        if before is not None:
+            discard(self._routes_of, before, ref)
+        if canary is not None:
+            self._canary_of[ref] = canary
+            self._routes_of[canary].add(ref)
+
+    def _drop_canary(self, ref: CanaryRef) -> None:
+        """Removes a discovered canary that has no route objects left."""
+        known = self._store.canary(ref)
+        if known is not None and not (known.has_controller or known.is_by_replicas) and ref not in self._routes_of:
+            self._store.drop_canary(ref)
+
+    def _find_primary(self, claims: list[RouteClaim]) -> RouteClaim | None:
+        """``None`` if every object has the name of another canary."""
+        held = self._find_held(claims)
+        group = {one.route.ref for one in claims}
+        free = [one for one in claims if not self._is_name_taken(one, group)]
+        return discovery.find_primary(free, held) if free else None
+
+    def _find_held(self, claims: Iterable[RouteClaim]) -> frozenset[RouteRef]:
+        """Route objects that an active rollback names. A record that a person created may not name the kind."""
+        return frozenset(
+            ref
+            for ref in (one.route.ref for one in claims)
+            for record in self._store.records(self._store.find_ref(_canary_ref(ref)))
+            if record.is_active and record.canary_kind.kind in {ref.kind, FLAGGER_CANARY.kind}
+            if (record.stored_name or record.canary.name) == ref.name
+        )
+
+    def _list_names(self, claims: list[RouteClaim], primary: RouteClaim) -> list[str]:
+        """The names of the service that no other canary has, in the order of ``service_names``."""
+        route, group = primary.route, {one.route.ref for one in claims}
+        stable = {backend.key for backend in self._add_stable(discovery.merge_backends(claims), None).stable}
+        others = (self._claims[ref] for service in stable for ref in self._by_service.get(service, set()) - group)
+        rivals = (one for one in others if not one.is_stand_in and stable & {it.key for it in one.backends.stable})
+        names = [route.ref.name]
+        if discovery.has_precedence(claims, rivals):
+            usual = []
+            if route.ref.kind == "Ingress":
+                mains = discovery.list_main_names(main for one in stable for main in self._store.main_ingresses(one))
+                usual = mains or sorted(base_name(name) for _, name in stable)
+            names = [*self._names.list_names(route.ref.namespace, stable, route.ref.name), *usual, *names]
+        return [name for name in names if self._is_free(CanaryRef(route.ref.namespace, name), group, route, stable)]
+
+    def _is_free(self, ref: CanaryRef, group: set[RouteRef], primary: Route, stable: set[Service]) -> bool:
+        """A route object keeps its own name. ``_find_primary`` has decided between those that have the same."""
+        known = self._store.canary(ref)
+        if known is not None and known.has_controller:
+            return False
+        if ref.name == primary.ref.name:
+            return True
+        has_other_stable = known is not None and stable.isdisjoint(one.key for one in known.backends.stable)
+        rivals = self._by_name.get(ref, set()) | (self._routes_of.get(ref, set()) if has_other_stable else set())
+        return all(self._claims[one].is_stand_in for one in (rivals - group) & self._claims.keys())
+
+    def _is_name_taken(self, claim: RouteClaim, group: set[RouteRef]) -> bool:
+        for ref in self._by_name[_canary_ref(claim.route.ref)] - group:
+            rival = self._claims[ref]
+            if ref not in self._primaries:
+                others = [self._claims[one] for one in self._find_related(rival)]
+                primary = discovery.find_primary(others, self._find_held(others)) if self._is_canary(others) else None
+                self._primaries.update(dict.fromkeys((one.route.ref for one in others), primary))
+            if self._primaries[ref] is rival and discovery.takes_name(rival, claim, self._find_held([rival, claim])):
+                return True
+        return False
+
+    def _is_canary(self, claims: list[RouteClaim]) -> bool:
+        """Whether the objects describe a canary that no controller manages."""
+        backends = self._add_stable(discovery.merge_backends(claims), None)
+        return backends.has_stable and not any(map(self._store.is_managed, backends.services))
+
+    def _add_stable(self, backends: CanaryBackends, held: Canary | None) -> CanaryBackends:
+        """Adds the stable backend if no object names it.
+
+        It is the Service with the application's name that other route objects use, or that selects only the pods of
+        stable. Objects of other namespaces count only with consent: they could name a Service that does not exist.
+        During an active rollback (``held``), an edit that leaves only the canary in its route is a raise, and the
+        stable backend stays the same.
+        """
+        if backends.has_stable:
+            named = discovery.possible_subset_services(backends)
+            used = [Backend(*service) for service in named if self._leads_to_stable(service, backends)]
+            return discovery.with_stable(backends, [*backends.stable, *used]) if used else backends
+        possible = discovery.possible_stable_services(backends)
+        found = next((service for service in possible if self._leads_to_stable(service, backends)), None)
+        if found is not None:
+            return discovery.with_stable(backends, [Backend(*found)])
+        if held is None or held.explicit_backends is None:
+            return backends
+        return discovery.with_stable(backends, held.explicit_backends.stable)
+
+    def _leads_to_stable(self, service: Service, backends: CanaryBackends) -> bool:
+        return self._is_used(service) or self._selects_only_stable(service, backends)
+
+    def _selects_only_stable(self, service: Service, backends: CanaryBackends) -> bool:
+        """A rule that cannot name a subset needs such a Service, and so does a route that names only the canary."""
+        spec = self._store.services(service[0]).get(service[1])
+        if spec is None:
+            return False
+        backends = discovery.with_stable(backends, backends.stable or [Backend(*service)])
+        stable, canary = (self._find_workload(backends, "", stable=one) for one in (True, False))
+        return stable is not None and spec.selects(stable.labels) and not (canary and spec.selects(canary.labels))
+
+    def _is_used(self, service: Service) -> bool:
+        reaching = self._store.routes_to(CanaryBackends(service[0], shared=frozenset({service})))
+        return any(not ownership.refuse_declaration(route, service, self._store.grants) for route in reaching)
+
+    def _names_canary(self, route: Route, backends: CanaryBackends) -> bool:
+        is_named = not backends.canary.isdisjoint(used_backends(route.rules))
+        return is_named or self._declared_before_rollback(route) is not None
+
+    def _build_canary(self, claims: list[RouteClaim]) -> Canary | None:
+        primary = self._find_primary(claims)
+        if primary is None or not (names := self._list_names(claims, primary)):
+            return None
+        route = primary.route
+        ref = CanaryRef(route.ref.namespace, names[0])
+        known, records = self._store.canary(ref), self._store.revisions(ref)
+        active = [record for record in self._store.records(ref) if record.is_active]
+        held = known if known is not None and known.uid == route.uid and active else None
+        backends = self._add_stable(discovery.merge_backends(claims), held)
+        if not backends.has_stable or any(map(self._store.is_managed, backends.services)):
+            return None
+        recorded = discovery.find_described_revision(records)
+        canary_named, stable_named = discovery.named_workloads(route, primary.owner, self._store.grants)
+        workload = self._find_workload(backends, canary_named, stable=False)
+        stable = self._find_workload(backends, stable_named, stable=True)
+        if workload is not None and stable is not None and workload.name == stable.name:
+            stable = None
+        if stable is None and primary.is_stable_recorded:
+            return None  # the team has kept the canary's Deployment instead, so a rollback would lead to no pods
+        reaching = self._store.routes_to(backends)
+        at_zero = all(status.at_zero for status in self._store.statuses(backends) if status.has_consent)
+        is_named = not at_zero or any(self._names_canary(one, backends) for one in reaching)
+        is_by_replicas = not is_named and stable is not None and self._has_replica_canary(stable, workload)
+        if is_by_replicas and not any(record.weights for record in active):
+            return None  # its pods decide its share, so the route would falsely show it at 0%
+        if at_zero and discovery.is_overtaken(workload, stable, records):
+            workload = known = None  # the record has the revision
+        if workload is None and discovery.was_promoted(recorded, stable) and not self._has_weight(backends):
+            # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.
+            at_zero, is_named = True, False
+        staged = is_named and discovery.uses_stage_driver(route)
+        has_stages = staged and not self._is_finished(ref, workload)
+        phase = discovery.find_phase(at_zero=at_zero, staged=has_stages, workload=workload, stable=stable)
+        canary = discovery.build_canary(ref, route, backends, workload, stable, phase)
+        labels = self._find_labels(backends.canary)
+        own_routes = (one.route.ref.name for one in claims if one.route.ref.namespace == one.owner)
+        canary = dataclasses.replace(
+            canary,
+            stage_driven=staged,
+            is_removed=workload is None and not is_named,
+            version_labels=frozenset(labels.values()),
+            subset_label_names=frozenset(labels) | frozenset(self._find_labels(backends.stable)),
+            other_names=frozenset({*names, *own_routes, canary.canary_service}) - {ref.name, ""},
+            **annotations.read(route.annotations),
+        )
+        stable_services = {backend.key for backend in backends.stable}
+        mains = [main for service in stable_services for main in self._store.main_ingresses(service)]
+        canary = discovery.add_protection(canary, self._find_specs(stable_services), mains)
+        if self._awaits_weight(canary):
+            canary = dataclasses.replace(canary, phase=CanaryPhase.PROGRESSING)  # a hold at 0% does not end a release
+        if canary.detection_acts and at_zero and workload is None:
+            canary = dataclasses.replace(canary, workload=primary.workload)  # alert rules need its future name
+        if known is not None and discovery.is_behind_records(canary, known, records):
+            known = None
+        return discovery.keep_known_revision(canary, known, recorded)
+
+    def _awaits_weight(self, canary: Canary) -> bool:
+        """Whether the canary is held, or gets a weight back when its limit ends."""
+        is_held = canary.is_held or (canary.current_hold is not None and bool(canary.current_hold.requested))
+        return is_held or bool(revisions.find_owner_weights(self._store.revisions(canary.ref), canary))
+
+    def _is_finished(self, ref: CanaryRef, workload: Workload | None) -> bool:
+        """A finished canary that keeps its pods is no new release when a revert gives stable another version."""
+        finished = {record.template_hash for record in self._store.revisions(ref) if record.finish is not None}
+        return workload is not None and workload.template_hash in finished
+
+    def _has_weight(self, backends: CanaryBackends) -> bool:
+        statuses = (status for status in self._store.statuses(backends) if status.has_consent)
+        return any(status.has_weight for status in statuses)
+
+
+def _list_services(backends: CanaryBackends) -> set[Service]:
+    """Those of both versions, and those that can be stable by their names."""
+    stable = (backend.key for backend in backends.stable)
+    return {*backends.services, *stable, *discovery.possible_stable_services(backends)}
+
+
+def _canary_ref(ref: RouteRef) -> CanaryRef:
+    """The name of this object, as that of a canary."""
+    return CanaryRef(ref.namespace, ref.name)

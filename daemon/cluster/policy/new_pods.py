@@ -1,0 +1,100 @@
+"""Finds in the cache the pods that a release needs. It costs no request, so it can run at every change."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from daemon.cluster.policy.discovery import is_new_version
+from daemon.cluster.policy.revisions import find_by_template, find_current, is_back_at_stable
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
+from daemon.model.pod_start import PodStart
+from daemon.model.revision import CanaryRevision
+from daemon.traffic.controllers.kinds import controller_of
+
+
+class NewPods(NamedTuple):
+    """The pods with the template of ``record``."""
+
+    record: CanaryRevision | None
+    """None only before the release has begun."""
+    namespace: str
+    selector: Mapping[str, str]
+    are_ready: bool
+    creation_failure: str
+    deployment: Workload | None = None
+    """Set if the selector also matches the earlier pods of this Deployment."""
+    is_promotion: bool = False
+    has_begun: bool = True
+    """False until Flagger has taken the template up. It does not while a Secret or ConfigMap of the pods is missing."""
+    template: str = ""
+    """The hash of a Deployment's pod template."""
+
+    @property
+    def label_selector(self) -> str:
+        return ",".join(f"{name}={value}" for name, value in sorted(self.selector.items()))
+
+    @property
+    def start(self) -> PodStart | None:
+        """What the leader has stored about these pods."""
+        stored = self.record.pod_start if self.record is not None else None
+        return stored if stored is not None and stored.is_promotion == self.is_promotion else None
+
+
+def find_new_pods(
+    canary: Canary, workload: Workload | None, stable: Workload | None, records: Sequence[CanaryRevision]
+) -> NewPods | None:
+    """None without a release, and while it needs no pods."""
+    if canary.phase in PRIMARY_CHANGING:
+        return _of_deployment(find_current(records, canary), stable, is_promotion=True)
+    if workload is None or canary.is_drill:
+        return None
+    record = find_by_template(records, workload.template_hash)
+    if controller_of(canary).traits.polls_gates and (record is None or not record.attempt):
+        return _select(record, workload)._replace(has_begun=False) if _is_due(canary, workload, records) else None
+    if canary.has_controller and not canary.is_under_analysis:
+        return None
+    if record is None and _awaits_first_weight(canary, workload, stable):
+        return _select(None, workload)
+    revision_label = controller_of(canary).traits.revision_label
+    if not revision_label:
+        return _of_deployment(record, workload, is_promotion=False)
+
+    record = find_current(records, canary)
+    experiments = canary.traffic.experiments if canary.traffic is not None else 0
+    wanted = (canary.pod_count or 0) - experiments
+    if record is None or wanted <= 0:
+        return None
+    are_ready = (canary.ready_pod_count or 0) >= wanted
+    return NewPods(record, canary.ref.namespace, {revision_label: canary.revision}, are_ready, canary.creation_failure)
+
+
+def _is_due(canary: Canary, workload: Workload, records: Sequence[CanaryRevision]) -> bool:
+    """Whether Flagger can have tried to begin a release. It first scales the pods up, except after a failure."""
+    deployed_at, last_change = workload.template_changed_at, canary.analysis_started_at
+    if canary.suspended or deployed_at is None or last_change is None or deployed_at < last_change:
+        return False
+    if canary.phase is CanaryPhase.FAILED:
+        return not is_back_at_stable(canary, records)
+    return workload.expects_pods
+
+
+def _awaits_first_weight(canary: Canary, workload: Workload, stable: Workload | None) -> bool:
+    """Without a controller, a version gets its record only with its first requests, which wait for its pods."""
+    return not canary.has_controller and workload.expects_pods and is_new_version(workload, stable or workload)
+
+
+def _of_deployment(record: CanaryRevision | None, workload: Workload | None, *, is_promotion: bool) -> NewPods | None:
+    if record is None or record.is_ended or workload is None or not workload.expects_pods:
+        return None
+    return _select(record, workload)._replace(is_promotion=is_promotion)
+
+
+def _select(record: CanaryRevision | None, workload: Workload) -> NewPods:
+    return NewPods(
+        record,
+        workload.namespace,
+        workload.selector or workload.labels,
+        are_ready=workload.ready_replicas >= workload.replicas > 0 and not workload.earlier_pods,
+        creation_failure=workload.creation_failure,
+        deployment=workload if workload.earlier_pods else None,
+        template=workload.template_hash,
+    )

@@ -1,0 +1,90 @@
+"""Passes a page of metrics to its parser while it arrives, beside the work for alerts.
+
+* All pages take turns, and one turn is much shorter than a write to the API server (invariant 2).
+* The time limit is for the other side. It grows with the page, and stops while the daemon parses (invariant 23).
+* No page gets more than some seconds of CPU time, whatever its lines are (invariant 12).
+"""
+
+import asyncio
+from collections.abc import Callable, Iterator
+
+import aiohttp
+
+from daemon.monitoring.request_metrics.page_lines import Blocks
+from daemon.util import errors
+
+Parser = Callable[[str], Iterator[None]]
+"""Takes a block of lines. Other work can run at each ``yield``."""
+
+_TURN_SECONDS = 0.0002
+"""An alert needs about ten iterations of the event loop until its route write, and each can have one turn."""
+_SECONDS_PER_BYTE, _MAX_EXTRA_SECONDS = 5e-7, 10.0
+"""Further time for a large page. An idle Traefik needs less than a tenth of this rate."""
+_MAX_CPU_SECONDS = 5.0
+"""The largest pages within the limits of series need about one."""
+
+
+class PageStream:
+    """One read of one page. All streams share ``turns``. ``cpu_time`` returns the CPU seconds of the thread."""
+
+    def __init__(
+        self, source: str, parse: Parser, max_bytes: int, turns: asyncio.Lock, cpu_time: Callable[[], float]
+    ) -> None:
+        self.source = source
+        self._parse = parse
+        self._blocks = Blocks(source, max_bytes)
+        self._turns = turns
+        self._cpu_time = cpu_time
+        self._now = asyncio.get_running_loop().time
+        self._limit = asyncio.timeout(None)
+        self._timeout, self._expected_bytes, self._turn_seconds = 0.0, 0, 0.0
+        self.began = self.headers_at = self._now()
+        self.own_seconds = 0.0
+        """The time of the parser, and of its waits for a turn."""
+        self.cpu_seconds = 0.0
+
+    @property
+    def size(self) -> int:
+        """The bytes that have arrived."""
+        return self._blocks.size
+
+    def start(self, timeout: float, expected_bytes: int) -> asyncio.Timeout:
+        """The time limit, which the caller enters around its request."""
+        self._timeout, self._expected_bytes, self.began = timeout, expected_bytes, self._now()
+        self._limit = asyncio.timeout_at(self._find_deadline())
+        return self._limit
+
+    async def receive(self, body: aiohttp.StreamReader) -> None:
+        """Raises Unreadable if the page exceeds a limit, and the errors of the parser."""
+        self.headers_at = self._now()
+        async for chunk in body.iter_any():
+            await self._add(chunk)
+        await self._add(b"")
+
+    def _find_deadline(self) -> float:
+        extra = min(_MAX_EXTRA_SECONDS, max(self._expected_bytes, self.size) * _SECONDS_PER_BYTE)
+        return self.began + self._timeout + extra + self.own_seconds
+
+    async def _add(self, chunk: bytes) -> None:
+        self._limit.reschedule(None)
+        began, steps = self._now(), self._list_steps(chunk)
+        while self._use_turn(steps):
+            async with self._turns:
+                await asyncio.sleep(0)
+        self.own_seconds += self._now() - began
+        self._limit.reschedule(self._find_deadline())
+
+    def _list_steps(self, chunk: bytes) -> Iterator[None]:
+        for block in self._blocks.cut(chunk):
+            yield from self._parse(block)
+            yield
+
+    def _use_turn(self, steps: Iterator[None]) -> bool:
+        """Whether the turn is used up. Otherwise it goes on with the next chunk, which can be waiting already."""
+        if self.cpu_seconds > _MAX_CPU_SECONDS:
+            raise errors.Unreadable(f"{self.source}: its metrics need more than {_MAX_CPU_SECONDS:g} s of CPU time")
+        began, cpu_before = self._now() - self._turn_seconds, self._cpu_time()
+        is_used_up = any(self._now() - began >= _TURN_SECONDS for _ in steps)
+        self._turn_seconds = 0.0 if is_used_up else self._now() - began
+        self.cpu_seconds += self._cpu_time() - cpu_before
+        return is_used_up

@@ -1,0 +1,301 @@
+"""Examines whether the detection would see a failure of a canary."""
+
+import dataclasses
+import functools
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple
+
+from daemon.cluster.store import Store
+from daemon.detection.coverage.worker_survey import WorkerSurvey
+from daemon.detection.policy import sight
+from daemon.detection.policy.pacing import read_cost
+from daemon.detection.request_monitor import RequestMonitor
+from daemon.detection.sampling.gateway_reader import GatewayIntervals, GatewayReader, declares_grpc, is_undivided
+from daemon.detection.sampling.request_readers import PodReader
+from daemon.detection.sampling.version_reader import VersionReader
+from daemon.detection.sampling.whole_service import count_whole_service
+from daemon.model import protocols
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.coverage import GRPC, HTTP, Coverage, Fault
+from daemon.model.measurements import SOURCE_SEPARATOR, MeasuredPod, RequestCounters
+from daemon.model.protection import REQUEST, Link, is_expected, protect_command
+from daemon.model.resources import LISTENER_SETS
+from daemon.model.route import Route
+from daemon.monitoring.request_metrics import families
+from daemon.util import errors, system
+from daemon.util.parsing.lenient import mapping, sequence
+
+_MAX_PODS = 3
+_SAMPLE_SECONDS = 150.0
+"""The greatest age of a sample of the detection that replaces a read."""
+_CHEAP_SECONDS = 0.02
+"""During a release, only pods that answer this fast get the additional reads of a survey."""
+_REQUESTS_FIX = (
+    "wait for requests of users; for a service that gets none, such as a queue consumer, "
+    "name a counter of its own in detection.metrics"
+)
+_UNREACHED_FIX = (
+    "if stable gets requests, its callers probably keep their connections or bypass the route; "
+    "limit the age of their connections, or send them through a router"
+)
+_CONNECTION_FIX = (
+    "check that the pod serves metrics there, and that network and mesh policies let Pullback connect; "
+    "if the mesh admits only its members, add Pullback to it"
+)
+_GATEWAYS_FIX = "check detection.gateways"
+_WITHOUT_STATUS = "the gateways count its gRPC calls, but cannot tell whether they succeed"
+_TOGETHER = Link(True, "the gateways count both versions together, so Pullback compares their counts with the past")
+_MERGED_BY_ENVOY = Link(True, "Envoy Gateway counts both versions together, so Pullback compares them with the past")
+_UNSEEN = "without a proxy, it cannot see closed connections or requests that reach no pod"
+
+
+class _Source(NamedTuple):
+    """Whether the pods, or the gateways, count the requests of a canary, and what each has counted since its start."""
+
+    link: Link
+    counters: Sequence[RequestCounters] = ()
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RequestSignal:
+    """Asks the reader of the detection, which ``find_reader`` returns during a release. At other times, it runs the
+    same kind of reader. ``mode`` is ``detection.mode``, unless ``find_mode`` gives that of a canary."""
+
+    store: Store
+    mode: str
+    pods: protocols.PodClient | None
+    metrics: protocols.PodMetrics
+    gateways: GatewayReader | None
+    find_reader: Callable[[Canary], PodReader | None] | None = None
+    find_mode: Callable[[Canary], str] | None = None
+    clock: system.Clock | None = None
+    counts_answers: Callable[[Canary], bool] = lambda _: True
+    """False if ``detection.min_share`` is 0."""
+    monitor: RequestMonitor | None = None
+    """Its samples replace most reads, and its scheduler paces the others."""
+    _survey: WorkerSurvey = dataclasses.field(default_factory=WorkerSurvey, init=False)
+    _split: dict[CanaryRef, frozenset[str]] = dataclasses.field(default_factory=dict, init=False)
+    _without_grpc_status: set[CanaryRef] = dataclasses.field(default_factory=set, init=False)
+
+    def lacks_grpc_status(self, canary: Canary) -> bool:
+        """Whether its users speak gRPC, and no counter has the status of their calls, by the last examination."""
+        return canary.ref in self._without_grpc_status
+
+    def split_counters(self, canary: Canary) -> frozenset[str]:
+        """The counters that each worker keeps for itself, by the last examination. Rules cannot use them either."""
+        return self._split.get(canary.ref, frozenset())
+
+    async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:
+        mode = self.find_mode(canary) if self.find_mode is not None else self.mode
+        if mode == "off":
+            return Link(False, "detection.mode is off")
+        acts = mode == "act" or canary.detection_acts
+        reports = Link(False, "the detection only reports", protect_command(canary))
+        if not acts and not is_expected(canary):
+            return reports
+        reader = self.find_reader(canary) if self.find_reader is not None else None
+        examine_pods = functools.partial(self._examine_pods, canary, reader, has_traffic=has_traffic)
+        pods = await (examine_pods() if self.monitor is None else self.monitor.read_in_turn(examine_pods))
+        remedy = pods.link.fix if self.split_counters(canary) else ""
+        if not acts:
+            return Link(False, f"{reports.text}; {pods.link.text}", remedy) if remedy else reports
+        gateways = await self._examine_gateways(canary, reader if has_traffic else None)
+        is_grpc = sight.speaks_grpc(gateways.counters, pods.counters, is_declared=declares_grpc(self.store, canary))
+        link = _combine(
+            pods, gateways, is_grpc=is_grpc, counts_answers=self.counts_answers(canary), has_router=canary.has_router
+        )
+        # Prometheus can have a metric of pods that Pullback cannot reach.
+        are_pods_known = self.pods is not None and pods.link.fix != _CONNECTION_FIX
+        is_blind = is_grpc and are_pods_known and link.holds is False and link.fix == sight.GRPC_REMEDY
+        self._without_grpc_status.discard(canary.ref)
+        if is_blind:
+            self._without_grpc_status.add(canary.ref)
+        return link._replace(fix=remedy or link.fix)
+
+    async def _examine_gateways(self, canary: Canary, measuring: PodReader | None) -> _Source:
+        """``measuring`` must have counted requests of the current revision."""
+        reader = measuring or PodReader(None, self.metrics, self.gateways)
+        if self.gateways is None or reader.gateways is None:
+            return _Source(Link(False, ""))
+        if measuring is None:
+            reader.follow_routes(self.store, canary)
+            try:
+                await self.gateways.refresh()
+            except errors.ExternalError as error:
+                return _Source(Link(None, f"the gateways cannot be listed: {error}"))
+        if not reader.trusts_gateways:
+            text = "the gateways do not count, because another namespace has a route without consent"
+            return _Source(Link(False, text))
+        counted = reader.gateways.list_stable(canary)
+        if not counted:
+            return self._examine_together(canary, self.gateways, reader.gateways)
+        has_only_waypoint = all(counters.source == families.WAYPOINT for counters in counted)
+        if has_only_waypoint and any(map(_has_ingress, reader.gateways.routes)):
+            text = "only a waypoint is read, and the requests of the ingress gateway can bypass it"
+            return _Source(Link(False, text))
+        if measuring is not None and not (measuring.uses_gateways and reader.gateways.has_counted_canary):
+            return _Source(Link(None, "the gateways have counted too few requests of this release"), counted)
+        return _Source(Link(True, "the gateways count its requests"), counted)
+
+    def _examine_together(self, canary: Canary, gateways: GatewayReader, intervals: GatewayIntervals) -> _Source:
+        """Gateways without a counter of stable can still count both versions together."""
+        if merged := intervals.list_merged(canary):
+            return _Source(_MERGED_BY_ENVOY, merged)
+        if is_undivided(canary):
+            by_gateway = count_whole_service(self.store, canary, gateways)
+            if whole := [counters for counters in by_gateway.values() if counters.requests]:
+                return _Source(_TOGETHER, whole)
+        return _Source(Link(False, intervals.explain_absence(canary)))
+
+    async def _examine_pods(self, canary: Canary, reader: PodReader | None, *, has_traffic: bool) -> _Source:
+        if self.pods is None:
+            return _Source(Link(False, ""))
+        new, old = reader.versions if reader is not None else (None, None)
+        is_measured = old is not None and bool(old.answers or old.unreadable)
+        if old is None or not is_measured:
+            old = self._find_sampled(canary) or await self._read(self.pods, canary, stable=True)
+        if not has_traffic:
+            new = old
+        elif new is None:
+            new = await self._read(self.pods, canary, stable=False)
+        is_cheap = all(min(one.counter.cost.answers, default=0.0) < _CHEAP_SECONDS for one in old.reads.values())
+        surveyed = await self._survey.find_split_counter(
+            canary.ref, old, self.metrics, may_read=(is_cheap or not is_measured) and not self._can_defer_survey(canary)
+        )
+        if counter := surveyed or old.split_counter or new.split_counter:
+            self._split[canary.ref] = frozenset(counter.split(SOURCE_SEPARATOR))
+            text = f"its pods have {families.SEVERAL_WORKERS}, and each keeps its own {counter}"
+            return _Source(Link(False, text, families.find_workers_remedy(counter)))
+        if self._survey.has_failed(canary.ref):
+            return _Source(Link(None, "a pod stopped answering while Pullback counted its workers", _CONNECTION_FIX))
+        self._split.pop(canary.ref, None)
+        link = _compare_versions(new, old)
+        if link.holds and not self._has_users(old):
+            link = Link(None, "the pods of stable have counted no more requests than their probes send", _REQUESTS_FIX)
+        counted = [counters for counters in old.answers.values() if counters.requests]
+        return _Source(link, await self._add_endpoints(counted, old.pods))
+
+    async def _add_endpoints(
+        self, counted: list[RequestCounters], pods: Iterable[MeasuredPod]
+    ) -> list[RequestCounters]:
+        """A sidecar counts no paths. In a release, the detection takes them from the application behind it."""
+        pod = next((pod for pod in pods if pod.has_sidecar and pod.endpoints[1:]), None)
+        if pod is None or all(counters.endpoints for counters in counted):
+            return counted
+        try:
+            application = await self.metrics.read(
+                dataclasses.replace(pod, endpoints=pod.endpoints[1:], has_sidecar=False)
+            )
+        except errors.ExternalError:
+            return counted
+        return [dataclasses.replace(counters, endpoints=application.endpoints) for counters in counted]
+
+    def _can_defer_survey(self, canary: Canary) -> bool:
+        """It takes a dozen reads. If the gateways count the requests, a later check can do it."""
+        if self.monitor is None or self.gateways is None or not self.monitor.is_busy:
+            return False
+        by_gateway = count_whole_service(self.store, canary, self.gateways)
+        return not self.split_counters(canary) and any(counters.requests for counters in by_gateway.values())
+
+    def _find_sampled(self, canary: Canary) -> VersionReader | None:
+        """Only good news is taken from a sample. A person who asks for a check gets a new read."""
+        if self.monitor is None or canary.protection == REQUEST:
+            return None
+        stable = self.monitor.find_stable(canary, _SAMPLE_SECONDS)
+        return stable if stable is not None and not stable.unreadable and self._has_users(stable) else None
+
+    def _has_users(self, version: VersionReader) -> bool:
+        now, answers = self.clock.now() if self.clock else None, version.answers
+        for pod in version.pods:
+            running_seconds = (now - pod.started_at).total_seconds() if now and pod.started_at else 0.0
+            if pod.name in answers and sight.has_users(answers[pod.name], pod.probe_periods, running_seconds):
+                return True
+        return False
+
+    async def _read(self, pods: protocols.PodClient, canary: Canary, *, stable: bool) -> VersionReader:
+        """One pod is enough if it has counted requests."""
+        version = VersionReader(self.metrics)
+        workload = self.store.stable_workload(canary) if stable else self.store.workload(canary)
+        version.set_pods(await pods.find_pods(canary, workload, stable=stable))
+        await version.read(1, read_cost.REPORTING_SHARE)
+        if not self._has_users(version):
+            await version.read(_MAX_PODS, read_cost.REPORTING_SHARE)
+        return version
+
+
+def _combine(pods: _Source, gateways: _Source, *, is_grpc: bool, counts_answers: bool, has_router: bool) -> Link:
+    """The signal holds if one of the sources shows the errors of the protocol that the users speak."""
+    by_pod = [sight.see_at_pods(counters, is_grpc=is_grpc, counts_answers=counts_answers) for counters in pods.counters]
+    at_pods = sight.NOTHING.union(*by_pod) if pods.link.holds else sight.NOTHING
+    at_gateways = _see_at_gateways(gateways, is_grpc=is_grpc)
+    of_pods, of_gateways = pods.link, gateways.link
+    # A gateway that has not counted this release yet adds to the coverage, but is no evidence by itself.
+    seen = at_pods | (at_gateways if of_gateways.holds or Fault.ERRORS in at_pods else sight.NOTHING)
+    remedy = sight.find_remedy(seen, pods.counters, is_grpc=is_grpc, is_merged_by_envoy=of_gateways is _MERGED_BY_ENVOY)
+    blind_spots = sight.find_blind_spots(pods.counters, gateways.counters, has_router=has_router)
+    coverage = Coverage(seen, GRPC if is_grpc else HTTP, remedy, blind_spots)
+    if gateways.counters and Fault.ERRORS not in at_gateways:
+        of_gateways = Link(False, _WITHOUT_STATUS)
+    if by_pod and not any(Fault.ERRORS in faults for faults in by_pod):
+        metric = pods.counters[0].source
+        of_pods = Link(False, f"its users speak gRPC, and {metric} of its pods has no status of their calls")
+    if of_gateways.holds and not (of_pods.holds and Fault.REFUSALS not in at_gateways):
+        is_spare = of_pods.text and not of_pods.holds
+        at_pods_text = f"that works without the pods ({of_pods.text})" if is_spare else of_pods.text
+        return Link(True, _join(of_gateways.text, at_pods_text), coverage=coverage)
+    if of_pods.holds:
+        unseen = "" if Fault.CLOSED in seen or gateways.counters else _UNSEEN
+        return Link(True, _join(of_pods.text, unseen, of_gateways.text), coverage=coverage)
+    fix = of_pods.fix or _GATEWAYS_FIX
+    if is_grpc and of_pods.fix in {"", sight.METRICS_REMEDY}:
+        fix = sight.GRPC_REMEDY
+    is_unknown = None in (of_pods.holds, of_gateways.holds)
+    coverage = dataclasses.replace(coverage, remedy=fix)
+    return Link(None if is_unknown else False, _join(of_pods.text, of_gateways.text), fix, coverage)
+
+
+def _see_at_gateways(gateways: _Source, *, is_grpc: bool) -> sight.Faults:
+    see = sight.see_together if gateways.link in {_TOGETHER, _MERGED_BY_ENVOY} else sight.see_at_proxy
+    return see(sight.add_up_gateways(gateways.counters), is_grpc=is_grpc) if gateways.counters else sight.NOTHING
+
+
+def _compare_versions(canary: VersionReader, stable: VersionReader) -> Link:
+    missing = _find_gap(stable, "stable", _REQUESTS_FIX) or _find_gap(canary, "the canary", _UNREACHED_FIX)
+    if missing is not None:
+        return missing
+    new, old = _find_counters(canary), _find_counters(stable)
+    if new.isdisjoint(old):
+        return Link(False, f"the canary has {_name(new)}, and stable has {_name(old)}", "keep the name of the metric")
+    return Link(True, f"Pullback reads {_name(new & old)} from its pods")
+
+
+def _find_gap(version: VersionReader, name: str, requests_fix: str) -> Link | None:
+    if _find_counters(version):
+        return None
+    if not version.ready:
+        return Link(None, f"no pod of {name} is ready", "check its pods")
+    error = next((one.error for one in version.reads.values() if one.error is not None), None)
+    if error is None or version.answers:
+        return Link(None, f"the pods of {name} have counted no request", requests_fix)
+    fix = _CONNECTION_FIX if isinstance(error, errors.Unavailable) else sight.METRICS_REMEDY
+    return Link(False, f"Pullback cannot read the requests of {name}: {error}", fix)
+
+
+def _find_counters(version: VersionReader) -> set[str]:
+    """The names of those that have counted requests."""
+    return {name for one in version.answers.values() if one.requests for name in one.source.split(SOURCE_SEPARATOR)}
+
+
+def _has_ingress(route: Route) -> bool:
+    """Whether the route belongs to a gateway, and not only to the mesh."""
+    parents = [mapping(one).get("kind", "Gateway") for one in sequence(route.spec.get("parentRefs"))]
+    has_gateway = any(kind in parents for kind in ("Gateway", *LISTENER_SETS))
+    return has_gateway or any(one != "mesh" for one in sequence(route.spec.get("gateways")))
+
+
+def _name(counters: set[str]) -> str:
+    return SOURCE_SEPARATOR.join(sorted(counters))
+
+
+def _join(*texts: str) -> str:
+    return "; ".join(filter(None, texts))

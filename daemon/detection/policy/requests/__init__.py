@@ -1,0 +1,1 @@
+"""The rules that compare the requests of a canary with those of stable."""

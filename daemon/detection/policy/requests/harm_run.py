@@ -1,0 +1,224 @@
+"""Weighs the evidence of one kind of harm, in all requests or in those of one endpoint. Pure.
+
+A *run* has the requests of both versions from a harmed request on the canary until good answers refute it.
+"""
+
+import dataclasses
+import enum
+import math
+from typing import NamedTuple
+
+from daemon.detection.policy.requests.outcomes import Peak
+from daemon.detection.policy.requests.persistence import Tally, log_ratio, total
+
+_NONE: Tally = (0.0, 0.0)
+ATTEMPT_SECONDS, _ATTEMPT_REQUESTS = 3.5, 4
+"""So many failures within this time can be one request and its retries."""
+_MIN_HARMED = 3
+_MIN_SECONDS = 1.0
+"""For clear evidence. A shared outage can reach the canary this much earlier than stable."""
+_MIN_EXCESS = 0.03
+"""Smaller differences are left to the sequential test."""
+_SEVERE_SHARE, _SEVERE_REQUESTS = 0.1, 10
+"""Harm to a smaller share of the requests, or to fewer, is mild."""
+_REFUTING_GAPS, _MIN_REFUTING = 5, 25
+"""A run ends when this many of its harmed requests are overdue, and after no fewer good answers than this."""
+_MIN_STABLE_ANSWERS, _EARLIER_PER_ANSWER = 3, 4
+"""Only good answers during the run show that stable has no outage. Each of them lets some earlier requests count."""
+_RECOVERY_SECONDS, _TIMES_PEAK = 20.0, 3.0
+"""For this time, the canary may have a multiple of the harm that stable had shortly before."""
+_SUSPECTED, _CLEAR, _CLEAR_AGAIN = 5.5, 7.0, 4.5
+"""Log-likelihood ratios. The last one applies to the first requests after a strike."""
+_FIRST_SECONDS, _FIRST_REQUESTS = 5.0, 30
+_SHARE_BY_CHANCE = 1.5
+_FEW_REQUESTS = 100
+"""With fewer on stable, half of ``Rule.times`` applies. The likelihood ratio already allows for an uncertain rate."""
+_USUAL_RATE, _UNLIKELY, _EXACT = 0.02, 0.1, 1e6
+_HOLD_SECONDS_PER_ATTEMPT = 60.0
+"""How long a suspicion waits for the next request."""
+
+
+class Level(enum.IntEnum):
+    DIFFERENT = enum.auto()
+    """A healthy version can show this for ever."""
+    SUSPECTED = enum.auto()
+    CLEAR = enum.auto()
+    """Users are harmed now. It can be passing trouble."""
+    LASTING = enum.auto()
+
+
+class Routing(enum.Enum):
+    """How the counted requests were divided between the versions."""
+
+    UNKNOWN = enum.auto()
+    BY_CONNECTION = enum.auto()
+    """A client can stay on one pod, or call it directly."""
+    BY_REQUEST = enum.auto()
+
+
+class Rule(NamedTuple):
+    """The canary may harm ``times`` stable's fraction of the requests plus ``tolerance``, and always the fraction
+    ``least``. Harm is lasting after ``seconds``. ``share``: the canary serves only this part of the requests.
+    Mild harm is lasting only after ``mild_seconds`` too."""
+
+    times: float
+    tolerance: float
+    seconds: float
+    least: float = 0.0
+    has_retries: bool = False
+    share: float = 1.0
+    mild_seconds: float = 0.0
+
+
+def rate(tally: Tally) -> float:
+    return tally[1] / tally[0] if tally[0] else 0.0
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Run:
+    """``answers`` are the good ones of the canary since ``harmed_at``. ``bursts`` counts periods with harm."""
+
+    began_at: float
+    earlier_requests: float
+    canary: Tally = _NONE
+    stable: Tally = _NONE
+    harmed_at: float = 0.0
+    answers: float = 0.0
+    bursts: int = 0
+    burst_at: float = -math.inf
+
+    def add(self, canary: Tally, stable: Tally, now: float) -> "Run":
+        run = dataclasses.replace(self, canary=total((self.canary, canary)), stable=total((self.stable, stable)))
+        if not canary[1]:
+            return dataclasses.replace(run, answers=self.answers + canary[0])
+        if now - self.burst_at >= ATTEMPT_SECONDS:
+            run = dataclasses.replace(run, bursts=self.bursts + 1, burst_at=now)
+        return dataclasses.replace(run, harmed_at=now, answers=0.0)
+
+    @property
+    def seconds(self) -> float:
+        return self.harmed_at - self.began_at
+
+    @property
+    def is_from_start(self) -> bool:
+        return self.began_at <= _FIRST_SECONDS or self.earlier_requests <= _FIRST_REQUESTS
+
+    def has_lasted(self, rule: Rule) -> bool:
+        """Whether the harm has kept coming for longer than a healthy canary can show it."""
+        _, harmed = self.canary
+        is_mild = harmed < _SEVERE_REQUESTS or rate(self.canary) - rate(self.stable) < _SEVERE_SHARE
+        if is_mild and self.seconds < rule.mild_seconds:
+            return False
+        return self.seconds >= rule.seconds and self.bursts > min(_MIN_HARMED, rule.seconds // ATTEMPT_SECONDS)
+
+    def count_refuting(self, rule: Rule) -> float:
+        """How many good answers in a row end the run."""
+        usual_gap = (self.canary[0] - self.answers) / self.canary[1]
+        patience = 1 if rule.has_retries else 2  # separate clusters of retries must not join
+        return patience * max(_MIN_REFUTING, _REFUTING_GAPS * usual_gap)
+
+    def is_refuted(self, rule: Rule) -> bool:
+        is_over = self.answers >= self.count_refuting(rule)
+        return is_over or rate(self.canary) < max(rule.least, rate(self.stable)) + _MIN_EXCESS * rule.share
+
+
+class Context(NamedTuple):
+    """``ratio``: the canary's requests for each one of stable. ``cluster``: how many failures come together on stable.
+    ``needed``: the log-likelihood ratio of lasting harm."""
+
+    now: float
+    ratio: float
+    cluster: float
+    needed: float
+    is_after_strike: bool = False
+    most_slow: float = math.inf
+    """An endpoint has only a mean duration, which one long request raises. This limit is from the histogram."""
+    sample_size: float = math.inf
+    """Stable's numbers are no more certain than those of so many requests."""
+    routing: Routing = Routing.UNKNOWN
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Watch:
+    """``canary`` and ``stable`` are all requests up to ``at``."""
+
+    canary: Tally = _NONE
+    stable: Tally = _NONE
+    at: float = 0.0
+    peak: Peak = dataclasses.field(default_factory=Peak)
+    run: Run | None = None
+    level: Level | None = None
+    refuting: float = 0.0
+    """After a strike for harm that no retries explain: until so many good answers, new harm is the same one."""
+
+    def add(self, canary: Tally, stable: Tally, rule: Rule, context: Context) -> "Watch":
+        now, run = context.now, self.run
+        if run is not None or canary[1]:
+            earlier = self.canary[0] if self.canary[0] > self.refuting else 0.0
+            run = (run or Run(now, earlier)).add(canary, stable, now)
+        peak = self.peak.add(stable, now - self.at)
+        added = Watch(total((self.canary, canary)), total((self.stable, stable)), now, peak, refuting=self.refuting)
+        if run is None or run.is_refuted(rule):
+            return added
+        level = added.weigh(run, rule, context)
+        if level is not None and not canary[1]:
+            # Later good answers of stable can be the end of a shared outage.
+            level = min(level, self.level or Level.SUSPECTED)
+        is_struck = level is not None and level >= Level.CLEAR and not rule.has_retries
+        refuting = run.count_refuting(rule) if is_struck else self.refuting
+        return dataclasses.replace(added, run=run, level=level, refuting=refuting)
+
+    def is_current(self, now: float) -> bool:
+        return self.run is not None and now - self.run.harmed_at <= _HOLD_SECONDS_PER_ATTEMPT * self.run.bursts
+
+    def is_clear_overall(self, rule: Rule) -> bool:
+        """By all requests, and not only those of the run."""
+        allowed = min(1.0, rule.times * rate(self.stable) + rule.tolerance)
+        strength = log_ratio(self.canary, (self.stable[0], self.stable[0] * allowed))
+        return self.canary[1] >= _MIN_HARMED and strength >= _CLEAR
+
+    def weigh(self, run: Run, rule: Rule, context: Context) -> Level | None:
+        good, harmed = run.canary[0] - run.canary[1], run.canary[1]
+        good_on_stable = run.stable[0] - run.stable[1]
+        if rule.least:
+            # Only refusals that replace good answers are harm. Those of a scanner come in addition.
+            harmed = min(harmed, _SHARE_BY_CHANCE * good_on_stable * context.ratio - good)
+        if harmed <= 0:
+            return None
+        attempts = max(run.bursts, math.ceil(harmed / _ATTEMPT_REQUESTS)) if rule.has_retries else harmed
+        seen, without_retries = (good + harmed, harmed), ((good + harmed) * attempts / harmed, attempts)
+        allowed = self._allowed_rate(run, rule)
+        requests = min(self.stable[0], run.stable[0] + _EARLIER_PER_ANSWER * good_on_stable, context.sample_size)
+
+        def strength(canary: Tally) -> float:
+            found = log_ratio(canary, (requests, requests * allowed))
+            return min(found, _compare_exactly(canary, rule.least)) if rule.least else found
+
+        is_again = context.is_after_strike and run.is_from_start
+        is_long = is_again or run.seconds >= _MIN_SECONDS
+        if harmed >= _MIN_HARMED and attempts > 1 and good_on_stable >= _MIN_STABLE_ANSWERS and is_long:
+            cluster = context.cluster if rule.has_retries else 1.0
+            is_clear = max(strength(seen) / cluster, strength(without_retries)) >= (
+                _CLEAR_AGAIN if is_again else _CLEAR
+            )
+            # A strike has had clear evidence of its own, and both together are enough.
+            is_certain = (is_clear and context.is_after_strike) or strength(without_retries) >= context.needed
+            if is_certain and run.has_lasted(rule):
+                return Level.LASTING
+            if is_clear:
+                return Level.CLEAR
+        # The release can end before the next request to an endpoint that has never worked.
+        has_never_worked = self.canary[0] == self.canary[1] and rate(self.stable) ** self.canary[1] < _UNLIKELY
+        is_unusual = _compare_exactly(without_retries, max(_USUAL_RATE, allowed)) >= _SUSPECTED
+        is_enough = rule.has_retries or harmed >= _MIN_HARMED
+        return Level.SUSPECTED if has_never_worked or (is_unusual and is_enough and rate(seen) > rule.least) else None
+
+    def _allowed_rate(self, run: Run, rule: Rule) -> float:
+        usual = max(rate(run.stable), rate(self.stable))
+        times = max(1.0, rule.times / 2) if self.stable[0] < _FEW_REQUESTS else rule.times
+        after_outage = _TIMES_PEAK * self.peak.rate if run.seconds < _RECOVERY_SECONDS else 0.0
+        return min(1.0, max(min(times * usual, (1 + usual) / 2), after_outage) + rule.tolerance)
+
+
+def _compare_exactly(canary: Tally, allowed: float) -> float:
+    return log_ratio(canary, (_EXACT, _EXACT * allowed))

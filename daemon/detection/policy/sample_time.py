@@ -1,0 +1,147 @@
+"""Evidence has a time (invariant 23). Pure. All times are monotonic.
+
+Overload makes samples rare and long. Three rules keep the verdict right:
+
+* A sample is judged by the lowest weight of the time that it covers. Otherwise, the canary would seem to lack requests.
+* A gate opens only when a sample lies mostly in the present step.
+* A canary without a recent sample is not healthy. Its release waits for a bounded time, and then people are told.
+"""
+
+import dataclasses
+import math
+from typing import NamedTuple
+
+from daemon.model.verdict import CanaryVerdict, VerdictState
+from daemon.util.parsing.formats import describe_duration
+
+ROUTE_SECONDS = 1.0
+"""Proxies need about this long to learn a weight, so a read that precedes it by less belongs to it."""
+_PATIENCE_SECONDS = 15.0
+"""With an older sample, the detection is behind."""
+_LONG_PATIENCE_SECONDS = 180.0
+"""The same for a source that no gate waits for."""
+_MISSED_READS = 3
+"""A source that is read rarely for its own sake is late only after so many of its pauses."""
+_LONGEST_WAIT_SECONDS = 120.0
+"""In each step."""
+_MAX_STEPS = 20
+_BEHIND = "the detection is behind, and has not read the latest requests of the canary"
+_GIVEN_UP = (
+    f"{_BEHIND}; the release has waited for {describe_duration(_LONGEST_WAIT_SECONDS)}; "
+    "see PullbackDetectionBehind in docs/runbook.md"
+)
+
+
+class Span(NamedTuple):
+    """The time between two reads of one source. Until the second read, it has no beginning."""
+
+    began: float = -math.inf
+    ended: float = -math.inf
+
+    def add_read(self, at: float) -> "Span":
+        return Span(self.ended, at) if at > self.ended else self
+
+    @property
+    def middle(self) -> float:
+        return (self.began + self.ended) / 2
+
+
+class Step(NamedTuple):
+    since: float
+    weight: float | None
+    """None if the routes do not tell it."""
+
+
+class Steps(NamedTuple):
+    """The last weights of a canary, oldest first."""
+
+    known: tuple[Step, ...] = ()
+
+    @property
+    def present(self) -> Step:
+        return self.known[-1] if self.known else Step(-math.inf, None)
+
+    def follow(self, weight: float | None, now: float) -> "Steps":
+        if self.known and weight == self.present.weight:
+            return self
+        return Steps((*self.known, Step(now, weight))[-_MAX_STEPS:])
+
+    def find_weight(self, began: float) -> float | None:
+        """The weight for a sample that ``began`` then. None if it was unknown for a part of that time."""
+        weights = []
+        for step in reversed(self.known):
+            if step.weight is None:
+                return None
+            weights.append(step.weight)
+            if step.since <= began + ROUTE_SECONDS:
+                break
+        return min(weights, default=None)
+
+
+class SourceProgress(NamedTuple):
+    """The ``last`` sample of the pods or the gateways. Requests count ``since`` the canary got or lost its traffic."""
+
+    since: float
+    last: Span
+    pause: float
+    """The seconds between two reads that the source's own cost, or the settings, demand."""
+    decides: bool = True
+    """False for pods while the gateways count the same requests."""
+
+    def age(self, now: float) -> float:
+        """The seconds of requests that no sample covers yet."""
+        return now - (self.last.ended if math.isfinite(self.last.began) else self.since)
+
+    def is_late(self, now: float, *, acts: bool) -> bool:
+        patience = _PATIENCE_SECONDS if acts and self.decides else _LONG_PATIENCE_SECONDS
+        return self.age(now) > max(patience, _MISSED_READS * self.pause)
+
+    @property
+    def is_coarse(self) -> bool:
+        """Whether overload has put the requests of several samples into the last one."""
+        seconds = self.last.ended - self.last.began
+        return self.decides and max(_PATIENCE_SECONDS / 2, _MISSED_READS * self.pause) < seconds < math.inf
+
+
+class Freshness(NamedTuple):
+    """How the samples keep up with one release. A new leader begins anew, so a step can wait once more."""
+
+    step: Step = Step(-math.inf, None)
+    is_sampled: bool = False
+    """A sample lies mostly in this ``step``."""
+    is_behind: bool = False
+    waited: float = 0.0
+    """The seconds for which the detection has been behind in this step, or without a break."""
+    at: float = 0.0
+
+    def follow(
+        self, step: Step, sources: tuple[SourceProgress, ...], now: float, *, acts: bool, has_signs: bool = False
+    ) -> "Freshness":
+        """``sources`` is empty while the canary has no traffic. ``has_signs``: evidence of a fault is rising."""
+        # One sample never proves harm, however long it is. The release must not advance before the next one.
+        is_behind = any(source.is_late(now, acts=acts) or (has_signs and source.is_coarse) for source in sources)
+        is_sampled = all(source.last.middle >= step.since for source in sources if source.decides)
+        waited = self.waited + (now - self.at if self.is_behind else 0.0)
+        if step != self.step and not is_behind:
+            waited = 0.0
+        return Freshness(step, is_sampled, is_behind, waited, now)
+
+    def apply(self, verdict: CanaryVerdict, *, acts: bool) -> CanaryVerdict:
+        """Evidence of harm stands, however old it is. A fix never waits (invariant 15)."""
+        has_given_up = self.is_behind and self.waited >= _LONGEST_WAIT_SECONDS
+        waits = acts and not (has_given_up or verdict.memory.is_fix)
+        sampled_weight = (self.step.weight or 0.0) if self.is_sampled and not self.is_behind else 0.0
+        verdict = dataclasses.replace(verdict, sampled_weight=sampled_weight if waits else None, awaits_sample=False)
+        if verdict.sampled_weight and not verdict.evidence:
+            # A verdict without evidence is not stored, and the gate would wait for it.
+            return dataclasses.replace(verdict, evidence="no requests have been compared yet")
+        if not self.is_behind or verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING}:
+            return verdict
+        return dataclasses.replace(
+            verdict,
+            state=VerdictState.UNKNOWN,
+            evidence=_GIVEN_UP if acts and has_given_up and not verdict.memory.is_fix else _BEHIND,
+            awaits_sample=waits,
+            rule="",
+            is_lasting=acts and not waits,
+        )

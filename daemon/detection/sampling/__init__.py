@@ -1,0 +1,1 @@
+"""Reads pods and gateways at intervals. Start with ``sampler``."""

@@ -1,0 +1,284 @@
+"""Starts every read of pods and gateways for the detection, within its share of the CPU. It knows no verdict.
+
+``policy.pace`` says how often a service should be read, and ``policy.budget`` who is next.
+"""
+
+import asyncio
+import dataclasses
+import functools
+import math
+from collections.abc import Callable, Coroutine, Iterator
+from typing import Any, NamedTuple, TypeVar
+
+from daemon.cluster.burst import AlertBurst
+from daemon.detection.followed import Followed
+from daemon.detection.policy.pacing import pace as _pace
+from daemon.detection.policy.pacing.budget import Budget, Pause, Request, UnitCost
+from daemon.detection.policy.pacing.pace import Crowd, Demand, Pace, Role
+from daemon.detection.policy.pacing.read_cost import ReadCost
+from daemon.detection.sampling.cpu_meter import CpuMeter
+from daemon.detection.sampling.gateway_reader import GatewayReader
+from daemon.detection.sampling.sampler import Order
+from daemon.model import protocols
+from daemon.model.canary import CanaryRef
+from daemon.util import errors
+
+Result = TypeVar("Result")
+
+NO_CANARY = CanaryRef("", "requests")
+"""Stands for all canaries in the report of an error."""
+_TICKS_PER_INTERVAL = 4
+_SERVICES_PER_SECOND = 1_500
+"""With many services, ticks are rarer. Looking at each would need more CPU time than reading."""
+_LONGEST_TICK_SECONDS = 1.0
+_FIRST_READ_SECONDS = 10.0
+"""The longest pause for a first read. The requests before it are lost, while a later read only delays them."""
+_AFTER_ERROR_SECONDS = 5.0
+_FIND_GATEWAYS_SECONDS = 1.0
+_PAST_LIST_SECONDS = 60.0
+"""Between two lists of the gateways, while no release runs."""
+_BETWEEN_RELEASES = Role.NEIGHBOR, Role.RESTING
+_GUEST_PART = 0.3
+"""Of the CPU share, for the protection check while releases need the rest."""
+
+
+@dataclasses.dataclass(slots=True)
+class _Turns:
+    """When one service was read, and how often it should be."""
+
+    followed: Followed
+    demand: Demand
+    pace: Pace
+    waiting_since: float
+    sampled_at: float = -math.inf
+    pods_read_at: float = -math.inf
+    not_before: float = -math.inf
+    has_changed: bool = False
+    """Its objects have changed since the last sample, so its pods can be others."""
+    task: asyncio.Task[None] | None = None
+
+    def find_lateness(self, last_at: float, pause: Pause, now: float) -> float:
+        """Negative within the shortest pause. A first read is due at once, but does not pass those that are overdue."""
+        if now - last_at < pause.shortest:
+            return -1.0
+        if math.isfinite(last_at):
+            lateness = (now - last_at) / pause.longest
+        else:
+            longest = min(pause.longest, _FIRST_READ_SECONDS) if self.demand.decides else pause.longest
+            lateness = 1 + (now - self.waiting_since) / longest
+        # A service between its releases stays behind each release that is twice overdue.
+        return 2 - 1 / lateness if lateness > 1 and self.demand.role in _BETWEEN_RELEASES else lateness
+
+
+class _Read(NamedTuple):
+    ref: CanaryRef
+    with_pods: bool
+
+
+class Scheduler:
+    """Calls ``take_sample`` for each service in its turn, and reads the gateways for all of them."""
+
+    def __init__(
+        self,
+        *,
+        take_sample: Callable[[CanaryRef, Followed, Order], Coroutine[Any, Any, None]],
+        gateways: GatewayReader | None,
+        burst: AlertBurst,
+        observer: protocols.Observer,
+        cpu_time: Callable[[], float],
+        interval: float,
+        cpu_share: float,
+    ) -> None:
+        self._take_sample = take_sample
+        self._gateways = gateways
+        self._burst = burst
+        self._observer = observer
+        self._interval = interval
+        self._cpu_share = cpu_share
+        self._meter = CpuMeter(cpu_time)
+        self._budget = Budget()
+        self._unit = UnitCost()
+        self._gateway_share = 0.0
+        """Of a core, at the present pace of the gateways. Samples get the rest."""
+        self._next_guest_at = -math.inf
+        self._turns: dict[CanaryRef, _Turns] = {}
+        self._crowd = Crowd()
+        self._releasing: set[str] = set()
+        """The namespaces in which the detection acts on a release."""
+
+    @property
+    def _share(self) -> float:
+        return _pace.reduce_share(_pace.find_share(self._crowd, self._cpu_share), self._meter.stretch)
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether many services leave no time for reads that can wait."""
+        return len(self._turns) > _pace.FEW_SERVICES and self._budget.spare <= self._meter.seconds
+
+    def has_release(self, namespace: str) -> bool:
+        """One on which the detection acts."""
+        return namespace in self._releasing
+
+    # -- who is read
+
+    def plan(self, ref: CanaryRef, followed: Followed) -> None:
+        """Adds a service, or adapts its pace to its state."""
+        demand = followed.describe_demand(is_beside_release=self.has_release(ref.namespace))
+        pace = _pace.find_pace(demand, self._crowd, self._interval)
+        followed.sampler.list_every(pace.list_seconds)
+        if (turns := self._turns.get(ref)) is None:
+            self._turns[ref] = _Turns(followed, demand, pace, _now())
+        else:
+            turns.demand, turns.pace = demand, pace
+
+    def restart(self, ref: CanaryRef) -> None:
+        """The canary has got or lost its traffic. Its requests count only from the next read."""
+        if (turns := self._turns.get(ref)) is not None:
+            turns.waiting_since, turns.sampled_at, turns.pods_read_at = _now(), -math.inf, -math.inf
+
+    def note_change(self, ref: CanaryRef) -> None:
+        if (turns := self._turns.get(ref)) is not None:
+            turns.has_changed = True
+
+    async def remove(self, ref: CanaryRef) -> None:
+        turns = self._turns.pop(ref, None)
+        if turns is not None and turns.task is not None:
+            turns.task.cancel()
+            await asyncio.gather(turns.task, return_exceptions=True)
+
+    def count_crowd(self) -> None:
+        """Called after services have come, gone or changed their stage."""
+        analysed = {ref: turns.followed for ref, turns in self._turns.items() if turns.followed.is_analysed}
+        resting = sum(turns.followed.is_between_releases for turns in self._turns.values())
+        before, self._releasing = self._releasing, {ref.namespace for ref in analysed if analysed[ref].decides}
+        self._crowd = Crowd(
+            analysed=len(analysed),
+            deciding=sum(followed.decides for followed in analysed.values()),
+            watched=sum(followed.is_watched for followed in analysed.values()),
+            ended=len(self._turns) - len(analysed) - resting,
+            between_releases=resting,
+            by_pods=sum(followed.is_watched and not followed.is_by_gateway for followed in analysed.values()),
+        )
+        if changed := before ^ self._releasing:
+            for ref, turns in self._turns.items():
+                if ref.namespace in changed:
+                    self.plan(ref, turns.followed)
+
+    async def run_guest(self, read: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+        """Runs reads of the protection check within the same share. They wait only while that is used up."""
+        if self._budget.left <= 0:
+            await asyncio.sleep(self._next_guest_at - _now())
+        meter = CpuMeter(self._meter.cpu_time)
+        try:
+            return await meter.run(read)
+        finally:
+            self._meter.seconds += meter.seconds
+            share = self._share * (_GUEST_PART if self._crowd.deciding else 1.0)
+            earliest = min(max(self._next_guest_at, _now()), _now() + _AFTER_ERROR_SECONDS)
+            self._next_guest_at = earliest + meter.seconds / share
+
+    def start(self, group: asyncio.TaskGroup) -> None:
+        """Its tasks run until they are cancelled."""
+        group.create_task(self._sample_all())
+        if self._gateways is not None:
+            group.create_task(self._find_gateways(self._gateways))
+            group.create_task(self._read_gateways(self._gateways))
+
+    # -- samples
+
+    async def _sample_all(self) -> None:
+        while True:
+            before, by_size = _now(), min(len(self._turns) / _SERVICES_PER_SECOND, _LONGEST_TICK_SECONDS)
+            await asyncio.sleep(max(self._interval / _TICKS_PER_INTERVAL, by_size))
+            now, share = _now(), max(0.0, self._share - self._gateway_share)
+            self._unit = self._unit.add(self._meter.seconds, 0)
+            self._budget = self._budget.after(min(now - before, _LONGEST_TICK_SECONDS), share, self._meter.take())
+            if not self._burst.is_active:
+                chosen = self._budget.choose(self._list_requests(now))
+                with_pods = {read.ref for read in chosen if read.with_pods}
+                for ref in dict.fromkeys(read.ref for read in chosen):
+                    self._start(ref, now, with_pods=ref in with_pods)
+
+    def _list_requests(self, now: float) -> Iterator[Request[_Read]]:
+        least = 0.0 if self._budget.spare > 0 else 1.0
+        for ref, turns in self._turns.items():
+            pace, sampler = turns.pace, turns.followed.sampler
+            if turns.task is not None or now < max(turns.not_before, turns.sampled_at + pace.with_news.shortest):
+                continue
+            has_news = sampler.has_news
+            pause = pace.with_news if has_news or turns.has_changed else pace.without_news
+            if (lateness := turns.find_lateness(turns.sampled_at, pause, now)) >= least:
+                has_credit = has_news and (turns.demand.decides or turns.demand.role is Role.NEIGHBOR)
+                yield Request(_Read(ref, with_pods=False), lateness, self._unit.seconds, has_credit)
+            if (lateness := turns.find_lateness(turns.pods_read_at, pace.pods, now)) >= least and sampler.can_read_pods:
+                pods = sampler.count_pods(pace.canary_pods, pace.stable_pods)
+                yield Request(_Read(ref, with_pods=True), lateness, pods * self._unit.seconds)
+
+    def _start(self, ref: CanaryRef, now: float, *, with_pods: bool) -> None:
+        turns = self._turns[ref]
+        turns.sampled_at, turns.has_changed = now, False
+        order = Order(is_by_gateway=turns.demand.is_by_gateway, keeps_pods=turns.demand.has_signs)
+        if with_pods:
+            turns.pods_read_at = now
+            order = order._replace(canary_pods=turns.pace.canary_pods, stable_pods=turns.pace.stable_pods)
+        self._unit = self._unit.add(0.0, 1 + turns.followed.sampler.count_pods(order.canary_pods, order.stable_pods))
+        sample = functools.partial(self._sample, ref, turns, order)
+        turns.task = asyncio.create_task(self._meter.run(sample), name=f"requests of {ref}")
+
+    async def _sample(self, ref: CanaryRef, turns: _Turns, order: Order) -> None:
+        try:
+            await self._take_sample(ref, turns.followed, order)
+            self.plan(ref, turns.followed)
+        except errors.ExternalError as error:
+            self._observer.task_failed(ref, "requests", error)
+            if not turns.followed.sampler.knows_pods:
+                turns.not_before = _now() + _LONGEST_TICK_SECONDS
+        except Exception as error:  # noqa: BLE001 - reported: one canary must not end the measurement of others
+            self._observer.reconcile_failed(ref, error)
+            turns.not_before = _now() + _AFTER_ERROR_SECONDS
+        finally:
+            turns.task = None
+
+    # -- gateways
+
+    async def _find_gateways(self, gateways: GatewayReader) -> None:
+        listed_at = -math.inf
+        while True:
+            pause, has_releases = _FIND_GATEWAYS_SECONDS, self._crowd.analysed or self._crowd.ended
+            is_needed = has_releases or (self._turns and _now() - listed_at >= _PAST_LIST_SECONDS)
+            if is_needed and gateways.is_list_due:
+                listed_at = _now()
+                try:
+                    await gateways.find()
+                except errors.ExternalError as error:
+                    self._observer.task_failed(NO_CANARY, "gateways", error)
+                    pause = _AFTER_ERROR_SECONDS
+            await asyncio.sleep(pause)
+
+    async def _read_gateways(self, gateways: GatewayReader) -> None:
+        meter, cost = CpuMeter(self._meter.cpu_time), ReadCost()
+        while True:
+            await self._burst.wait()
+            # The first round also learns the labels, so it says little about the next ones.
+            cpu_seconds = min(cost.answers) if len(cost.answers) > 1 else 0.0
+            pause = _pace.find_gateway_pause(self._crowd, self._interval, cpu_seconds, self._share)
+            pause = max(pause, gateways.pause)
+            self._gateway_share = cpu_seconds / pause
+            if self._turns and _now() >= gateways.round_began_at + pause:
+                gateways.released = self._list_released()
+                await meter.run(gateways.read)
+                spent = meter.take()
+                cost = cost.add(spent) if gateways.counters else cost
+            elif not self._turns and _now() - gateways.round_began_at >= _PAST_LIST_SECONDS:
+                gateways.forget()
+            # A release can begin at any time, and then the pause is shorter.
+            left = gateways.round_began_at + pause - _now() if self._turns else math.inf
+            await asyncio.sleep(min(self._interval, max(left, self._interval / _TICKS_PER_INTERVAL)))
+
+    def _list_released(self) -> frozenset[str]:
+        running = (turns.followed for turns in self._turns.values() if not turns.followed.is_between_releases)
+        return frozenset(name for followed in running for name in followed.sampler.services)
+
+
+def _now() -> float:
+    return asyncio.get_running_loop().time()

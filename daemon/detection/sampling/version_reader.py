@@ -1,0 +1,178 @@
+"""Reads the pods of one version, each no more often than it can afford."""
+
+import asyncio
+import dataclasses
+import math
+
+from daemon.detection.policy.pacing import read_cost
+from daemon.detection.sampling.application_reader import ApplicationReader
+from daemon.detection.sampling.cpu_meter import metered
+from daemon.detection.sampling.pod_counter import PodCounter
+from daemon.model import protocols
+from daemon.model.measurements import MeasuredPod, PodInterval, RequestCounters
+from daemon.monitoring.request_metrics.families import ISTIO
+from daemon.util import errors
+
+_SLOW_SECONDS, _SLOW_PAUSE_SECONDS = 0.5, 10.0
+"""A pod that fails this slowly is not read for a while, because reads of other pods wait for it."""
+_MAX_LOST = 0.25
+_TURN_SECONDS = 5.0
+"""How long each pod of a large version is read at least. A pod that fails shows signs in this time."""
+
+
+@dataclasses.dataclass(slots=True)
+class PodReads:
+    """The reads of one pod. ``error`` is that of the last one."""
+
+    counter: PodCounter
+    error: errors.ExternalError | None = None
+    read_at: float = -math.inf
+    paused_until: float = -math.inf
+    application: ApplicationReader | None = None
+
+
+class VersionReader:
+    """The pods of one version, and their ``counters`` at the beginning of the interval."""
+
+    def __init__(self, metrics: protocols.PodMetrics) -> None:
+        self._metrics = metrics
+        self.pods: tuple[MeasuredPod, ...] = ()
+        self.reads: dict[str, PodReads] = {}
+        self.counters: dict[str, RequestCounters] = {}
+        self.serving_since: dict[str, float] = {}
+        self.failed_at = -math.inf
+        """When a pod that could be read last restarted, or became unreadable or not ready."""
+        self.chosen: tuple[str, ...] = ()
+        """The pods whose turn it was in the last read."""
+        self._first = 0
+        """The place among the ready pods at which the next read begins."""
+        self._turned_at = math.inf
+
+    @property
+    def ready(self) -> list[MeasuredPod]:
+        """Other pods get only probes."""
+        return [pod for pod in self.pods if pod.is_ready]
+
+    @property
+    def unreadable(self) -> dict[str, str]:
+        """Pods whose last read has failed, and why."""
+        return {name: str(one.error) for name, one in self.reads.items() if one.error is not None}
+
+    @property
+    def answers(self) -> dict[str, RequestCounters]:
+        """What each readable pod has counted since its start."""
+        return {name: one.counter.last for name, one in self.reads.items() if one.counter.last and one.error is None}
+
+    @property
+    def history(self) -> list[RequestCounters]:
+        """The requests of users to each pod since its start, or since the first read if it counts probes too."""
+        return [one for one in self.answers.values() if not one.includes_probes] or [*self.counters.values()]
+
+    @property
+    def split_counter(self) -> str:
+        """The counter that each worker of some pod keeps for itself. Empty if none was seen."""
+        counters = (one.counter for one in self.reads.values())
+        return next((one.last.source for one in counters if one.has_workers and one.last), "")
+
+    @property
+    def has_lost_many(self) -> bool:
+        """Whether many pods have become unreadable in this interval. Perhaps they fail."""
+        return len(self.counters.keys() & self.unreadable.keys()) > _MAX_LOST * len(self.counters)
+
+    @property
+    def _counts_reads(self) -> bool:
+        """Finding it out takes further reads, and the pods of a version behave alike."""
+        return all(reads.counter.counts_reads for reads in self.reads.values())
+
+    def costs(self, max_pods: int) -> list[float]:
+        """The seconds of one answer, for each readable pod."""
+        known = map(self.reads.get, self.chosen[:max_pods])
+        return [one.counter.cost.seconds for one in known if one is not None and one.error is None]
+
+    def set_pods(self, pods: tuple[MeasuredPod, ...]) -> None:
+        crashes, self.pods = {pod.name: pod.crashes for pod in self.pods}, pods
+        if any(not pod.is_ready and pod.name in self.counters for pod in pods):
+            self.failed_at = asyncio.get_running_loop().time()
+        names = {pod.name for pod in self.ready}
+        self.reads = {name: one for name, one in self.reads.items() if name in names}
+        self.serving_since = {name: at for name, at in self.serving_since.items() if name in names}
+        for pod in pods:
+            if pod.name in self.reads and pod.crashes != crashes.get(pod.name):
+                self.reads[pod.name].read_at = self.reads[pod.name].paused_until = -math.inf
+
+    async def read(
+        self, max_pods: int, share: float, *, paid: float = 0.0, takes_turns: bool = False
+    ) -> dict[str, RequestCounters]:
+        """The counters of the pods that answer. The caller has waited long enough for answers of ``paid`` seconds. A
+        pod that costs more, or that is unreadable, is left out until its answers fit into ``share`` of its time."""
+        now, due = asyncio.get_running_loop().time(), []
+        for pod in self._choose(max_pods, now, takes_turns=takes_turns):
+            if (reads := self.reads.get(pod.name)) is None:
+                reads = self.reads[pod.name] = PodReads(PodCounter(self._metrics, counts_reads=self._counts_reads))
+            cost = reads.counter.cost.seconds
+            pause = read_cost.pause_after(cost, share) if cost > paid or reads.error is not None else 0.0
+            if now >= max(reads.read_at + pause, reads.paused_until):
+                due.append((pod, reads))
+        answers = await asyncio.gather(*(metered(self._read_pod, pod, reads, share) for pod, reads in due))
+        return {pod.name: answer for (pod, _), answer in zip(due, answers, strict=True) if answer is not None}
+
+    def _choose(self, max_pods: int, now: float, *, takes_turns: bool) -> list[MeasuredPod]:
+        """An interval needs two reads of a pod. So those whose turn begins are read beside those whose turn ends."""
+        ready, first, joining = self.ready, 0, 0
+        self._turned_at = min(self._turned_at, now)
+        if len(ready) > max_pods:
+            first = self._first % len(ready)
+            if takes_turns:
+                joining = int(max_pods * min(1.0, (now - self._turned_at) / _TURN_SECONDS))
+        chosen = (ready[first:] + ready[:first])[: max_pods + joining]
+        if joining:
+            self._first, self._turned_at = first + joining, now
+        self.chosen = tuple(pod.name for pod in chosen)
+        # An old error of a pod that waits for its turn must not count as a present one.
+        self.reads = {name: reads for name, reads in self.reads.items() if reads.error is None or name in self.chosen}
+        return chosen
+
+    async def _read_pod(self, pod: MeasuredPod, reads: PodReads, share: float) -> RequestCounters | None:
+        now = asyncio.get_running_loop().time
+        began = reads.read_at = now()
+        try:
+            counters = await reads.counter.read(pod, began)
+        except errors.ExternalError as error:
+            if pod.name in self.counters:
+                self.failed_at = began
+            # Without the traceback, which holds the whole answer.
+            reads.error = (errors.Rejected if isinstance(error, errors.Rejected) else errors.Unavailable)(str(error))
+            if now() - began > _SLOW_SECONDS:
+                reads.paused_until = now() + _SLOW_PAUSE_SECONDS
+            return None
+        reads.error = None
+        self.failed_at = max(self.failed_at, reads.counter.decreased_at)
+        if not pod.has_sidecar or counters.is_from_application or not (reads.counter.last or counters).requests:
+            return counters
+        reads.application = reads.application or ApplicationReader(self._metrics)
+        return dataclasses.replace(counters, endpoints=await reads.application.read(pod, share / 2))
+
+    def stand_in_for_sidecars(self, read: dict[str, RequestCounters]) -> dict[str, RequestCounters]:
+        """Istio has no series for a pod that no request has reached. Its application then shows that it is silent."""
+        with_sidecar = {pod.name for pod in self.pods if pod.has_sidecar}
+        return read | {
+            name: dataclasses.replace(one, source=ISTIO.counter, buckets=(), duration=0.0)
+            for name, one in read.items()
+            if name in with_sidecar and one.is_from_application
+        }
+
+    def intervals(self, read: dict[str, RequestCounters], now: float) -> list[PodInterval]:
+        """What each pod has served from ``counters`` to ``read``."""
+        found, nodes = [], {pod.name: pod.node for pod in self.pods}
+        for name, counters in read.items():
+            if (before := self.counters.get(name)) is None:
+                continue
+            if before.source != counters.source:
+                # For example the first request of a sidecar: until then, only the application has metrics.
+                self.counters[name] = before = counters
+                self.serving_since.pop(name, None)
+            if counters.requests > before.requests:
+                self.serving_since.setdefault(name, now)
+            since = self.serving_since.get(name, now)
+            found.append(PodInterval(name, counters.since(before), now - since, nodes.get(name, "")))
+        return found

@@ -1,0 +1,1 @@
+"""What the leader does once a canary is at 0%."""

@@ -1,0 +1,410 @@
+"""Suspends the GitOps object that raises a canary during a rollback, and resumes it afterwards.
+
+``DriftRecorder`` writes into the record which GitOps controller has caused a drift. ``GitOpsTask`` is a leader task
+that works on these entries. The weight stays 0 without either of them. The original state is saved in the record and on
+the GitOps object before it changes, so the object is resumed after a change of the leader, or if the record is deleted.
+"""
+
+import asyncio
+import contextlib
+import dataclasses
+import datetime
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from typing import Protocol
+
+from daemon.cluster.leader.election import Leadership
+from daemon.cluster.record_updater import RecordUpdater
+from daemon.cluster.store import Store
+from daemon.follow_ups.gitops import policy
+from daemon.follow_ups.gitops.policy import GitOpsAction
+from daemon.model import git_changes, protocols, steps
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.field_owner import FieldOwner
+from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension, WeightDrift
+from daemon.model.protocols import Observer
+from daemon.model.rollback import Rollback, StatusPatch
+from daemon.model.rollback_status import GITOPS, FollowUp, FollowUpState
+from daemon.model.route import Route, RouteRef, RouteStatus, describe_needed_pods
+from daemon.rollback.live_reader import LiveReader
+from daemon.rollback.policy import drift, preconditions
+from daemon.util import errors, system
+
+_TASK_NAME = "gitops-follow-up"
+
+_MAX_READS = 6
+"""Of a GitOps object in one attempt, if other clients write it, too."""
+_CHECK_SECONDS = 30.0
+"""Between two checks whether a suspended object is still suspended."""
+_MAX_RECORDING = 64
+"""Simultaneous writes of the drift recorder. A drift beyond that is recorded when it happens again."""
+
+
+class GitOpsOwners(Protocol):
+    """Reads and writes the objects by which GitOps controllers apply routes. Raises ExternalError."""
+
+    async def read(self, owner: GitOpsOwner, route: RouteRef | None) -> GitOpsState | None:
+        """``None`` if the object does not exist. With ``route``, the state shows whether the object manages it."""
+        ...
+
+    async def suspend(self, state: GitOpsState, suspension: Suspension) -> None:
+        """Suspends the object and saves its original state on it. Raises Conflict if it has changed since ``state``."""
+        ...
+
+    async def update_holders(self, state: GitOpsState, suspension: Suspension) -> None:
+        """Changes only the saved state. Raises Conflict if the object has changed."""
+        ...
+
+    async def resume(self, state: GitOpsState, original: str | None) -> None:
+        """Removes the saved state, and restores ``original`` unless it is ``None``. Raises Conflict."""
+        ...
+
+
+class GitOpsTask:
+    """Works on the GitOps entries in ``status.followUps``."""
+
+    name = _TASK_NAME
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        live: LiveReader,
+        recorder: RecordUpdater,
+        owners: GitOpsOwners,
+        may_suspend: Callable[[Sequence[CanaryRef]], bool],
+        argocd_namespace: str,
+        clock: system.Clock,
+        clock_tolerance: float,
+        timeout: float,
+        give_up_after: float,
+    ) -> None:
+        """``may_suspend``: whether the settings allow it for a canary.
+
+        ``timeout``: seconds for one attempt. ``give_up_after``: seconds for all attempts to suspend an object. There is
+        no limit for resuming it.
+        """
+        self._store = store
+        self._recorder = recorder
+        self._owners = owners
+        self._live = live
+        self._may_suspend = may_suspend
+        self._argocd_namespace = argocd_namespace
+        self._clock = clock
+        self._clock_tolerance = clock_tolerance
+        self._timeout = timeout
+        self._give_up_after = give_up_after
+        self._checked_at: dict[tuple[str, str], datetime.datetime] = {}
+        self._searched: dict[CanaryRef, frozenset[str]] = {}
+        """The uids of the records at the last search for objects whose record is deleted."""
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        if any(self._next_turn(record, entry) is not GitOpsAction.NONE for record, entry in self._find_entries(ref)):
+            return True
+        return self._needs_search(ref) and bool(self._find_owners(ref))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        failure: errors.ExternalError | None = None
+        waits = []
+        try:
+            if self._needs_search(ref):
+                await self._resume_without_record(ref, leadership)
+        except errors.ExternalError as error:
+            failure = error
+        for record, entry in self._find_entries(ref):
+            try:
+                waits.append(await self._work_on(record, entry, leadership))
+            except errors.ExternalError as error:
+                failure = failure or error
+        if failure is not None:
+            raise failure
+        return min((seconds for seconds in waits if seconds is not None), default=None)
+
+    def _find_entries(self, ref: CanaryRef) -> list[tuple[Rollback, FollowUp]]:
+        """Returns objects to resume first, because a new rollback can suspend the same object again."""
+        records = self._store.records(ref)
+        found = [(record, entry) for record in records for entry in record.follow_ups if entry.kind in GITOPS]
+        return sorted(found, key=lambda pair: self._next_turn(*pair) is not GitOpsAction.RESUME)
+
+    def _next_turn(self, record: Rollback, entry: FollowUp) -> GitOpsAction:
+        canary = self._store.canary(record.canary)
+        overtaken = preconditions.is_superseded(record.revision, record.started_at, canary, self._clock_tolerance)
+        return policy.choose_action(
+            record, entry, overtaken=overtaken, suspends=self._may_suspend(self._store.list_names(record.canary))
+        )
+
+    async def _work_on(self, record: Rollback, entry: FollowUp, leadership: Leadership) -> float | None:
+        now = self._clock.now()
+        key = (policy.holder_name(record), entry.name)
+        if self._next_turn(record, entry) is GitOpsAction.RESUME:
+            await self._live.read(record.canary)
+        match self._next_turn(record, entry):
+            case GitOpsAction.SUSPEND:
+                await self._suspend(record, entry, leadership)
+                return _CHECK_SECONDS
+            case GitOpsAction.CHECK:
+                elapsed = (now - self._checked_at.get(key, entry.at)).total_seconds()
+                if elapsed < _CHECK_SECONDS:
+                    return _CHECK_SECONDS - max(0.0, elapsed)
+                self._checked_at[key] = now
+                await self._suspend_in_time(record, entry, leadership)
+                return _CHECK_SECONDS
+            case GitOpsAction.RESUME:
+                await self._resume(record, entry, leadership)
+                self._checked_at.pop(key, None)
+        return None
+
+    # -- suspend
+
+    async def _suspend(self, record: Rollback, entry: FollowUp, leadership: Leadership) -> None:
+        try:
+            await self._suspend_in_time(record, entry, leadership)
+        except errors.ExternalError as error:
+            now, problem = self._clock.now(), str(error)
+            if (now - entry.at).total_seconds() < self._give_up_after:
+                await self._update(record, entry, lambda one: policy.after_attempt(one, "not suspended yet", problem))
+                raise
+            detail = f"given up: {problem}"
+            # The last write can have succeeded without an answer. Then the object is resumed after the rollback.
+            await self._update(
+                record,
+                entry,
+                lambda one: policy.after_failure(
+                    one, FollowUpState.FAILED, detail, now, needs_restore=one.saved_values is not None
+                ),
+            )
+
+    async def _suspend_in_time(self, record: Rollback, entry: FollowUp, leadership: Leadership) -> None:
+        """Returns when the object is suspended, or when the record shows why it cannot be."""
+        owner = _owner(entry)
+        try:
+            async with asyncio.timeout(self._timeout):
+                for _ in range(_MAX_READS):
+                    found = await self._owners.read(owner, self._find_route(record.canary, owner))
+                    if await self._execute_suspension(record, entry, found, leadership):
+                        return
+        except TimeoutError as error:
+            raise errors.Unavailable(f"{owner} was not suspended within {self._timeout:g} s") from error
+        raise errors.Conflict(f"other clients changed {owner} during each of {_MAX_READS} attempts")
+
+    async def _execute_suspension(
+        self, record: Rollback, entry: FollowUp, found: GitOpsState | None, leadership: Leadership
+    ) -> bool:
+        """Returns False if the object must be read again."""
+        owner, holder, now = _owner(entry), policy.holder_name(record), self._clock.now()
+        was_suspended = entry.state is FollowUpState.SUSPENDED
+        match policy.plan_suspension(found, owner, holder, was_suspended=was_suspended):
+            case policy.Suspend(suspension) if found is not None:
+                saved_values = policy.original_fields(suspension, owner)
+                await self._update(record, entry, lambda one: dataclasses.replace(one, saved_values=saved_values))
+                leadership.check()
+                latest = self._store.record(record.canary, record.name)
+                if latest is None or not policy.is_holding(latest, overtaken=False):
+                    raise errors.Conflict("the rollback has ended")
+                with contextlib.suppress(errors.Conflict):
+                    await self._owners.suspend(found, suspension)
+                return False
+            case policy.IsSuspended():
+                if not was_suspended:
+                    await self._update(record, entry, lambda one: policy.after_suspension(one, owner, now))
+            case policy.NotNeeded(detail) if found is not None and not found.corrects_drift:
+                state = FollowUpState.NOT_NEEDED
+                await self._update(
+                    record, entry, lambda one: dataclasses.replace(one, state=state, detail=detail, at=now)
+                )
+            case policy.NotNeeded(detail):
+                await self._update(
+                    record,
+                    entry,
+                    lambda one: policy.after_failure(
+                        one, FollowUpState.MANUAL_ACTION, detail, now, needs_restore=False
+                    ),
+                )
+            case steps.ManualAction(detail):
+                needs_restore = (
+                    found is not None and found.suspension is not None and holder in found.suspension.holders
+                )
+                await self._update(
+                    record,
+                    entry,
+                    lambda one: policy.after_failure(
+                        one, FollowUpState.FAILED, detail, now, needs_restore=needs_restore
+                    ),
+                )
+        return True
+
+    def _find_route(self, ref: CanaryRef, owner: GitOpsOwner) -> RouteRef | None:
+        """Returns a route of the canary that this object applies."""
+        routes = self._list_routes(ref)
+        return next((one.ref for one in routes if owner in drift.find_owners(one, self._argocd_namespace)), None)
+
+    def _list_routes(self, ref: CanaryRef) -> list[Route]:
+        canary = self._store.canary(ref)
+        return self._store.own_routes(canary) if canary is not None else []
+
+    # -- resume
+
+    async def _resume(self, record: Rollback, entry: FollowUp, leadership: Leadership) -> None:
+        owner = _owner(entry)
+        try:
+            async with asyncio.timeout(self._timeout):
+                found = await self._owners.read(owner, None)
+                step = policy.plan_resumption(found, (policy.holder_name(record),))
+                await self._execute_resumption(found, step, leadership)
+        except (errors.ExternalError, TimeoutError) as error:
+            problem = str(error) or f"no answer within {self._timeout:g} s"
+            await self._update(record, entry, lambda one: policy.after_attempt(one, "not resumed yet", problem))
+            raise errors.Unavailable(f"{owner} is not resumed yet: {problem}") from error
+        now = self._clock.now()
+        await self._update(record, entry, lambda one: policy.after_resumption(one, owner, found, step, now))
+
+    async def _execute_resumption(
+        self,
+        found: GitOpsState | None,
+        step: policy.Resume | policy.KeepSuspended | None,
+        leadership: Leadership,
+    ) -> None:
+        if found is None or step is None:
+            return
+        leadership.check()
+        await write_resumption(self._owners, found, step)
+
+    # -- objects whose record was deleted
+
+    def _needs_search(self, ref: CanaryRef) -> bool:
+        return self._may_suspend(self._store.list_names(ref)) and self._searched.get(ref) != self._record_uids(ref)
+
+    def _record_uids(self, ref: CanaryRef) -> frozenset[str]:
+        return frozenset(record.uid for record in self._store.records(ref))
+
+    def _find_owners(self, ref: CanaryRef) -> set[GitOpsOwner]:
+        return {owner for one in self._list_routes(ref) for owner in drift.find_owners(one, self._argocd_namespace)}
+
+    async def _resume_without_record(self, ref: CanaryRef, leadership: Leadership) -> None:
+        uids = self._record_uids(ref)
+        for owner in sorted(self._find_owners(ref)):
+            try:
+                found = await self._owners.read(owner, None)
+            except errors.Rejected:
+                self._searched[ref] = uids  # without the permission to read it, Pullback cannot have suspended it
+                raise
+            if found is not None and found.suspension is not None:
+                await self._live.read(ref)
+                deleted = policy.find_deleted_holders(found.suspension, ref, self._store.records(ref))
+                step = policy.plan_resumption(found, deleted)
+                await self._execute_resumption(found, step, leadership)
+        self._searched[ref] = uids
+
+    async def _update(self, record: Rollback, entry: FollowUp, change: Callable[[FollowUp], FollowUp]) -> None:
+        def change_record(latest: Rollback) -> StatusPatch:
+            before = latest.follow_up(entry.kind, entry.name)
+            if before is None:
+                raise errors.NotFound(
+                    f"{entry.kind} {entry.name} is not in Rollback {latest.namespace}/{latest.name} any more"
+                )
+            after = change(before)
+            return StatusPatch() if after == before else _replace_entry(latest, after)
+
+        await self._recorder.update(record.canary, record.name, change_record)
+
+
+def _owner(entry: FollowUp) -> GitOpsOwner:
+    namespace, _, name = entry.name.partition("/")
+    return GitOpsOwner(entry.kind, namespace, name)
+
+
+async def write_resumption(
+    owners: GitOpsOwners, state: GitOpsState, step: policy.Resume | policy.KeepSuspended
+) -> None:
+    if isinstance(step, policy.KeepSuspended):
+        await owners.update_holders(state, step.suspension)
+    else:
+        await owners.resume(state, step.original)
+
+
+def _replace_entry(record: Rollback, entry: FollowUp) -> StatusPatch:
+    others = tuple(one for one in record.follow_ups if (one.kind, one.name) != (entry.kind, entry.name))
+    return StatusPatch(follow_ups=(*others, entry))
+
+
+class DriftRecorder(Observer):
+    """Records each GitOps object once, on the replica that has corrected the drift."""
+
+    def __init__(
+        self,
+        *,
+        store: Store,
+        recorder: RecordUpdater,
+        may_suspend: Callable[[Sequence[CanaryRef]], bool],
+        observer: protocols.Observer,
+        clock: system.Clock,
+        find_owners: Callable[[Canary, Iterable[Route]], Awaitable[list[tuple[Route, FieldOwner]]]],
+    ) -> None:
+        """``may_suspend``: whether the settings allow to suspend the object that raises this canary."""
+        self._find_owners = find_owners
+        self._store = store
+        self._recorder = recorder
+        self._may_suspend = may_suspend
+        self._observer = observer
+        self._clock = clock
+        self._tasks: dict[tuple[str, WeightDrift], asyncio.Task[None]] = {}
+
+    def drift_corrected(
+        self,
+        canary: CanaryRef,
+        route: RouteStatus,
+        by: WeightDrift | None = None,
+        times: int = 1,  # noqa: ARG002 - defined by Observer
+    ) -> None:
+        record = self._find_active(canary)
+        if by is None or record is None or self._plan_entry(record, by) is None:
+            return
+        key = (f"{canary} {record.name}", by)
+        if key in self._tasks or len(self._tasks) >= _MAX_RECORDING:
+            return
+        task = asyncio.get_running_loop().create_task(self._write(record, by, route), name=f"record drift {canary}")
+        self._tasks[key] = task
+        task.add_done_callback(lambda _: self._tasks.pop(key, None))
+
+    async def stop(self) -> None:
+        """Cancels the writes. Another replica records the drift if it happens again."""
+        tasks = list(self._tasks.values())
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    def _find_active(self, canary: CanaryRef) -> Rollback | None:
+        records = self._store.records(canary)
+        return next((one for one in reversed(records) if policy.is_holding(one, overtaken=False)), None)
+
+    def _plan_entry(self, record: Rollback, by: WeightDrift) -> StatusPatch | None:
+        """Returns ``None`` if the record has this entry already."""
+        entry = policy.build_follow_up(
+            record, by, suspends=self._may_suspend(self._store.list_names(record.canary)), now=self._clock.now()
+        )
+        return _replace_entry(record, entry) if entry is not None else None
+
+    async def _describe_values(self, ref: CanaryRef, raised: RouteStatus) -> str:
+        canary, route = self._store.canary(ref), self._store.route(raised.ref)
+        if canary is None or route is None or not raised.weight:
+            return ""
+        owners = await self._find_owners(canary, [route])
+        return "".join(git_changes.describe_values(owner, raised.weight, 0) for _, owner in owners)
+
+    def _describe_replicas(self, ref: CanaryRef) -> str:
+        """If the weight is in Git, the replicas are there too."""
+        canary = self._store.canary(ref)
+        if canary is None or not canary.is_by_pipeline or not canary.workload:
+            return ""
+        if describe_needed_pods(self._store.statuses(canary.backends)):
+            return ""
+        return f"; in the same commit, set replicas: 0 in Deployment {canary.workload_namespace}/{canary.workload}"
+
+    async def _write(self, record: Rollback, by: WeightDrift, raised: RouteStatus) -> None:
+        values = await self._describe_values(record.canary, raised)
+        by = dataclasses.replace(by, advice=by.advice + values + self._describe_replicas(record.canary))
+        try:
+            await self._recorder.update(
+                record.canary, record.name, lambda latest: self._plan_entry(latest, by) or StatusPatch()
+            )
+        except errors.ExternalError as error:
+            self._observer.task_failed(record.canary, _TASK_NAME, error)

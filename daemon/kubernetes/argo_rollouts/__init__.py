@@ -1,0 +1,1 @@
+"""Reads and writes the objects of Argo Rollouts."""

@@ -1,0 +1,290 @@
+"""Reads and writes the objects of Argo Rollouts."""
+
+import asyncio
+import contextlib
+import dataclasses
+import datetime
+from collections.abc import Sequence
+from typing import Any
+
+from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
+from daemon.kubernetes.argo_rollouts import argo_steps
+from daemon.kubernetes.argo_rollouts import rollout as argo_rollouts
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.workloads import deployments
+from daemon.kubernetes.workloads.deployments import read_max_unavailable
+from daemon.kubernetes.workloads.pod_templates import list_templates
+from daemon.model import annotations as model_annotations
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, SERVICES, Resource
+from daemon.model.revision import PodTemplate, RevertState
+from daemon.model.rollout_steps import Enforcement
+from daemon.model.route import PatchOperation
+from daemon.model.version import template_hash
+from daemon.traffic.controllers.kinds.argo_rollouts import END_ROLLBACK_WINDOW, must_switch_service, select_stable
+from daemon.traffic.ownership import Actor
+from daemon.util import errors
+from daemon.util.parsing.lenient import field_text, mapping
+
+REQUEST_REPEATED = "pullback.dev/request-repeated"
+"""Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so
+misses a request that has arrived in between."""
+_PASS_SECONDS = 0.2
+"""The usual time in which Argo Rollouts ends a pass."""
+_PAUSE_ANNOTATIONS = (
+    model_annotations.PAUSED,
+    model_annotations.PAUSED_BY,
+    model_annotations.PAUSED_REASON,
+    model_annotations.HOLD,
+)
+_END_PAUSE: Json = {"metadata": {"annotations": dict.fromkeys(_PAUSE_ANNOTATIONS)}, "spec": {"paused": None}}
+_PROMOTE = (PatchOperation("add", "/status/promoteFull", value=True),)
+_ABORT = (
+    PatchOperation("add", "/status/abort", value=True),
+    *_PROMOTE,
+    PatchOperation("remove", "/status/promoteFull"),
+)
+"""Argo Rollouts removes an abort while ``promoteFull`` is set. A JSON Patch can remove only a field that exists."""
+_REVISION_FIELDS = (
+    "revision", "promoted_revision", "phase", "analysis_started_at", "is_start_estimated", "version_labels",
+    "own_workload", "failure",
+)  # fmt: skip
+_Key = tuple[str, str]
+"""Namespace and name."""
+
+
+class RolloutReader:
+    """Implements ``CanaryReader``. A canary consists of a Rollout, its ReplicaSets and its DestinationRule."""
+
+    resources = (ROLLOUT_REPLICA_SETS, ROLLOUTS)
+
+    def __init__(self, find_subsets: SubsetLookup) -> None:
+        self._find_subsets = find_subsets
+        self._rollouts: dict[CanaryRef, argo_rollouts.Rollout] = {}
+        self._rules: dict[CanaryRef, _Key] = {}
+        self._by_rule: dict[_Key, dict[CanaryRef, None]] = {}
+        self._replica_sets: dict[_Key, argo_rollouts.ReplicaSet] = {}
+        self._by_rollout: dict[CanaryRef, dict[str, argo_rollouts.ReplicaSet]] = {}
+        """By revision."""
+
+    def put(self, resource: Resource, document: Json) -> Sequence[CanaryRef]:
+        key = document["metadata"].get("namespace", ""), document["metadata"]["name"]
+        parsed = (argo_rollouts.parse_rollout if resource == ROLLOUTS else argo_rollouts.read_replica_set)(document)
+        changed = self.drop(resource, *key)
+        if isinstance(parsed, argo_rollouts.ReplicaSet):
+            self._replica_sets[key] = self._by_rollout.setdefault(parsed.rollout, {})[parsed.revision] = parsed
+            return tuple({*changed, parsed.rollout})
+        if parsed is not None:
+            ref, rule = parsed.canary.ref, argo_rollouts.find_destination_rule(document)
+            self._rollouts[ref] = parsed
+            if rule is not None:
+                self._rules[ref] = rule
+                self._by_rule.setdefault(rule, {})[ref] = None
+        return changed
+
+    def drop(self, resource: Resource, namespace: str, name: str) -> Sequence[CanaryRef]:
+        if resource == ROLLOUTS:
+            ref = CanaryRef(namespace, name)
+            self._rollouts.pop(ref, None)
+            _discard(self._by_rule, self._rules.pop(ref, None), ref)
+            return (ref,)
+        known = self._replica_sets.pop((namespace, name), None)
+        if known is None:
+            return ()
+        _discard(self._by_rollout, known.rollout, known.revision)
+        return (known.rollout,)
+
+    def find_by_rule(self, namespace: str, name: str) -> Sequence[CanaryRef]:
+        return tuple(self._by_rule.get((namespace, name), ()))
+
+    def read(self, ref: CanaryRef) -> Canary | None:
+        if ref not in self._rollouts:
+            return None
+        return argo_rollouts.build_canary(self._rollouts[ref], self._find_subsets, self._by_rollout.get(ref, {}))
+
+
+class ArgoRolloutsAdapter:
+    """Implements ``ControllerAdapter``."""
+
+    def __init__(self, client: KubernetesClient, actor: Actor) -> None:
+        self._client = client
+        self._actor = actor
+
+    @staticmethod
+    def create_reader(find_subsets: SubsetLookup) -> CanaryReader:
+        return RolloutReader(find_subsets)
+
+    def find_resource(self, _canary: Canary) -> Resource:
+        return ROLLOUTS
+
+    def read_response(self, document: Json, current: Canary | None) -> Canary:
+        """An abort belongs to its revision. With a late watch, the response can be about the next one."""
+        fields: dict[str, Any] = dict(argo_rollouts.read_control_fields(document))
+        rollout = argo_rollouts.parse_rollout(document)
+        if rollout is None or current is None:
+            return update_known(document, current, **fields)
+        if _has_moved_on(rollout, current):
+            fields |= {name: getattr(rollout.canary, name) for name in _REVISION_FIELDS}
+        if not rollout.rollback_window and current.traffic is not None:
+            fields["traffic"] = dataclasses.replace(current.traffic, is_in_rollback_window=False)
+        if (progress := rollout.canary.progress) is not None:
+            is_scaling = current.progress is not None and current.progress.is_scaling
+            fields["progress"] = dataclasses.replace(progress, is_scaling=is_scaling)
+        return update_known(document, current, **fields)
+
+    async def annotate(self, canary: Canary, metadata: Json) -> Json:
+        return await self._merge(canary, {"metadata": metadata})
+
+    async def restrain(self, canary: Canary, enforcement: Enforcement) -> Json:
+        """A pause is first, so that Argo Rollouts does not leave the step again. Its end is last."""
+        version = canary.resource_version
+        if enforcement.is_paused:
+            # During an analysis, Argo Rollouts writes the status often. A pause alone only restricts, so it needs no
+            # precondition (invariant 17).
+            expected = version if enforcement.step is not None else ""
+            version = await self._change(canary, expected, {"spec": {"paused": True}})
+        if enforcement.step is not None:
+            status = argo_steps.write_step(enforcement.step, canary.progress.other_pauses if canary.progress else ())
+            version = await self._change(canary, version, {"status": status})
+        if enforcement.is_paused is False:
+            version = await self._change(canary, version, {"spec": {"paused": None}})
+        await asyncio.sleep(_PASS_SECONDS)
+        document = await self._repeat(canary, version)
+        if enforcement.is_paused:
+            await release_own_fields(self._client, self._actor, ROLLOUTS, canary.ref)
+        return document
+
+    async def _change(self, canary: Canary, version: str, body: Json) -> str:
+        """Returns the next resource version."""
+        guarded = {"metadata": {"resourceVersion": version}, **body} if version else body
+        request = self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, guarded
+        try:
+            document = await self._client.merge(*request, subresource="status" if "status" in body else "")
+        except errors.NotFound:
+            document = await self._client.merge(*request)
+        return str(document["metadata"]["resourceVersion"])
+
+    async def abort(self, canary: Canary) -> Json:
+        if must_switch_service(canary):
+            await self._switch_service(canary)
+        if canary.is_in_rollback_window:
+            await self._end_rollback_window(canary)
+        if canary.abort_requested and not canary.paused_in_controller:
+            return await self._repeat(canary, canary.resource_version)
+        try:
+            return await self._instruct(canary, _ABORT)
+        except errors.Conflict:
+            document = await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name)
+            if not _has_moved_on(argo_rollouts.parse_rollout(document), canary):
+                raise
+            return document  # nothing is left to abort, and the caller does not have to wait for its watch
+
+    async def _end_rollback_window(self, canary: Canary) -> None:
+        try:
+            await self._merge(canary, END_ROLLBACK_WINDOW)
+        except errors.Rejected as error:
+            raise errors.Rejected(
+                f"Argo Rollouts undoes each abort until rollbackWindow is removed: {error}"
+            ) from error
+
+    async def _switch_service(self, canary: Canary) -> None:
+        namespace, name = canary.ref.namespace, canary.switched_service
+        try:
+            with contextlib.suppress(errors.NotFound):
+                await self._client.merge(self._actor, SERVICES, namespace, name, select_stable(canary))
+        except errors.Rejected as error:
+            raise errors.Rejected(
+                f"Service {name} must first select the stable pods, because Argo Rollouts does not switch it while a "
+                f"new pod is not ready: {error}"
+            ) from error
+
+    async def read_workload(self, canary: Canary) -> tuple[Resource, Json]:
+        return await self._resolve(canary, await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name))
+
+    async def read_revert_state(self, canary: Canary) -> RevertState:
+        document = await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name)
+        rollout = argo_rollouts.parse_rollout(document)
+        if rollout is None:
+            raise errors.NotFound(f"Rollout {canary.ref} no longer has a strategy")
+        read, status = rollout.canary, rollout.status
+        _, workload = await self._resolve(canary, document)
+        return RevertState(
+            canary=dataclasses.replace(
+                canary, phase=read.phase, revision=read.revision, promoted_revision=read.promoted_revision
+            ),
+            workload=deployments.read_deployment(workload),
+            pending_rollout="" if status.get("phase") == "Healthy" else field_text(status, "message"),
+            skips_analysis=bool(status.get("promoteFull")) and status.get("phase") != "Paused",
+            max_unavailable=read_max_unavailable(document),
+        )
+
+    async def read_history(self, canary: Canary) -> History:
+        """The Rollout owns the ReplicaSets, also with a ``workloadRef``."""
+        resource, _ = await self.read_workload(canary)
+        history = await list_templates(self._client, canary.ref.namespace, canary.uid)
+        return tuple(map(_as_stored_in_rollout, history)) if resource == ROLLOUTS else history, ()
+
+    async def skip_analysis(self, canary: Canary, _template_hash: str, now: datetime.datetime) -> Canary:
+        """The same as ``kubectl argo rollouts promote --full``."""
+        if canary.freeze is not None:
+            await self._merge(canary, {"metadata": {"annotations": {model_annotations.FREEZE_PASSED: canary.release}}})
+        await self._instruct(canary, _PROMOTE)
+        await self._repeat(canary, now.isoformat(timespec="seconds"))
+        return canary
+
+    async def restore_analysis(self, canary: Canary) -> Canary:
+        """Argo Rollouts clears ``promoteFull`` itself."""
+        return canary
+
+    async def _resolve(self, canary: Canary, rollout: Json) -> tuple[Resource, Json]:
+        reference = mapping(rollout["spec"].get("workloadRef"))
+        if not reference:
+            return ROLLOUTS, rollout
+        if reference.get("kind", DEPLOYMENT) != DEPLOYMENT:
+            raise errors.Rejected(
+                f"a {reference['kind']} holds the pod template of {canary.ref}, and Pullback cannot write it; use: "
+                f"kubectl argo rollouts undo {canary.ref.name} -n {canary.ref.namespace}"
+            )
+        return DEPLOYMENTS, await self._client.get(DEPLOYMENTS, canary.ref.namespace, canary.workload)
+
+    async def _instruct(self, canary: Canary, instruction: Sequence[PatchOperation]) -> Json:
+        """Writes the status, and then ends any pause: a paused Rollout scales no pods and switches no Service.
+
+        Raises Conflict if the Rollout has moved on to another release. Argo Rollouts would apply the instruction to it.
+        """
+        release = {"/status/currentPodHash": canary.revision, "/status/stableRS": canary.promoted_revision}
+        operations = [*(PatchOperation("test", path, value) for path, value in release.items() if value), *instruction]
+        request = self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, operations
+        try:
+            document = await self._client.patch(*request, subresource="status")
+        except errors.NotFound:
+            # Argo Rollouts can be installed without the status subresource.
+            document = await self._client.patch(*request)
+        is_paused = canary.paused or document["spec"].get("paused")
+        return await self._merge(canary, _END_PAUSE) if is_paused else document
+
+    async def _repeat(self, canary: Canary, value: str) -> Json:
+        return await self._merge(canary, {"metadata": {"annotations": {REQUEST_REPEATED: value}}})
+
+    async def _merge(self, canary: Canary, body: Json) -> dict[str, Any]:
+        return await self._client.merge(self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, body)
+
+
+def _has_moved_on(rollout: argo_rollouts.Rollout | None, known: Canary) -> bool:
+    """Whether Argo Rollouts has promoted the known revision, or has started another one."""
+    found = known if rollout is None else rollout.canary
+    return (found.revision, found.promoted_revision) != (known.revision, known.promoted_revision)
+
+
+def _as_stored_in_rollout(template: PodTemplate) -> PodTemplate:
+    """The API server keeps only labels and annotations in the metadata of a Rollout's pod template."""
+    metadata = mapping(template.document.get("metadata"))
+    kept = {field: metadata[field] for field in ("labels", "annotations") if field in metadata}
+    document = {**template.document, "metadata": kept}
+    return dataclasses.replace(template, document=document, template_hash=template_hash(document))
+
+
+def _discard(index: dict[Any, dict[Any, Any]], key: object, member: object) -> None:
+    index.get(key, {}).pop(member, None)
+    if not index.get(key):
+        index.pop(key, None)

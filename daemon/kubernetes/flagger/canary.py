@@ -1,0 +1,356 @@
+"""Parses Flagger's ``Canary`` objects, and creates the webhooks for them."""
+
+import dataclasses
+import datetime
+import hashlib
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from daemon.kubernetes import controller_clock, managed_fields
+from daemon.kubernetes.object_parser import object_parser
+from daemon.migrations.annotations import read_annotation
+from daemon.model import annotations as model_annotations
+from daemon.model import suspension, webhook_copy
+from daemon.model.analysis import ControllerAnalysis, TeamWebhook, describe_failures
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, SkippedAnalysis
+from daemon.model.controller_failure import ControllerFailure, FailureKind
+from daemon.model.gate import WebhookType, find_short_webhook
+from daemon.model.resources import FIELD_MANAGER
+from daemon.model.suspension import Suspension, Switch
+from daemon.util.parsing import formats
+from daemon.util.parsing.lenient import at, field_text, mapping, sequence, string_map
+
+SAVED_DEADLINE = "pullback.dev/saved-progress-deadline"
+"""``spec.progressDeadlineSeconds`` before Pullback shortened it. ``ABSENT`` if it was not set."""
+ABSENT = "none"
+
+ANALYSIS_SKIPPED = "pullback.dev/analysis-skipped"
+"""JSON of ``SkippedAnalysis``: the fields of ``spec`` before a revert changed them."""
+
+SKIP_ANALYSIS_FIELDS: Mapping[str, str | bool] = {"skipAnalysis": True, "interval": "10s", "suspend": False}
+"""The fields that the annotation ``ANALYSIS_SKIPPED`` can name, with the values that they have during the revert.
+
+Only a stored revert of 0.11.0 or earlier names ``spec.analysis.interval``. The others are fields of ``spec``."""
+
+SWITCHED: Mapping[Switch, int] = {Switch.SUSPEND: True, Switch.READY_THRESHOLD: 200}
+"""The values with which Pullback suspends Flagger. With 200%, a single pod is not enough either."""
+_SWITCH_PATHS = {
+    Switch.SUSPEND: ("spec", "suspend"),
+    Switch.READY_THRESHOLD: ("spec", "analysis", "canaryReadyThreshold"),
+}
+WEBHOOKS_PATH = ("spec", "analysis", "webhooks")
+
+FAILING_CHECKS = 1_000_000_000
+"""Pullback adds this to ``status.failedChecks`` to make Flagger fail a release. The rest is Flagger's own count."""
+
+DRILL = "pullback.dev/drill"
+"""Marks a ``Canary`` of ``pullback drill``. It is only valid with ``spec.suspend``, so that the alert of a drill cannot
+affect a canary that Flagger controls."""
+
+WEBHOOK_PATH = "/webhooks/flagger/"
+"""A webhook calls Pullback if its path ends with this and its type. Host names do not matter."""
+
+HOLD_ONLY = {"pullback": "hold-only"}
+"""The ``metadata`` of a webhook that waits during a hold, but for no soak time, check or approval."""
+HOLD_WEBHOOKS = (WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION)
+
+_WEBHOOK_TIMEOUTS = {
+    WebhookType.ROLLBACK: "3s",
+    WebhookType.CONFIRM_ROLLOUT: "3s",
+    WebhookType.PRE_ROLLOUT: "6s",  # longer than gates.pre_rollout_timeout: a late answer counts as a failed check
+    WebhookType.ROLLOUT: "3s",
+    WebhookType.CONFIRM_TRAFFIC_INCREASE: "3s",
+    WebhookType.CONFIRM_PROMOTION: "3s",
+    WebhookType.POST_ROLLOUT: "3s",
+    WebhookType.EVENT: "3s",
+}
+"""Flagger calls the webhooks one after another. The sum is less than an interval of 30 s."""
+
+COUNTED_WEBHOOKS = frozenset({WebhookType.PRE_ROLLOUT, WebhookType.ROLLOUT})
+"""Types for which Flagger counts each response other than 200 as a failed check.
+
+If Pullback does not respond, they fail a healthy canary. With the other types the canary stays at its weight."""
+
+_CHECKSUM_START = 0x6C69F207
+"""FNV-1a (32 bits) of ``(struct { TrackedConfigs *map[string]string; LastAppliedSpec string })`` and
+``{TrackedConfigs:(*map[string]string)``. go-spew prints this for ``%#v`` before the values that Flagger hashes."""
+_SAFE_DIGITS = str.maketrans("0123456789", "456789bcdf")
+"""``rand.SafeEncodeString`` of Kubernetes for decimal digits."""
+_MAX_DEADLINE_DIGITS = 9
+_DEFAULT_WEBHOOK_SECONDS = 10.0
+_PHASES = {phase.value: phase for phase in CanaryPhase}
+
+
+@object_parser("Canary")
+def read_canary(document: Mapping[str, Any]) -> Canary:
+    metadata = document["metadata"]
+    spec = document.get("spec") or {}
+    status = document.get("status") or {}
+    analysis = spec.get("analysis") or {}
+    target = spec.get("targetRef") or {}
+    workload = field_text(target, "name")
+    annotations = metadata.get("annotations") or {}
+    conditions = status.get("conditions") or [{}]
+    configs = mapping(status.get("trackedConfigs"))
+    phase, digests = _PHASES.get(field_text(status, "phase"), CanaryPhase.UNKNOWN), _digest_configs(configs)
+    own_webhooks = list(filter(calls_pullback, _list_webhooks(analysis)))
+    webhook_types = frozenset(_read_webhook_types(own_webhooks, hold_only=False))
+    # In other phases, Flagger also renews the time of its status while it waits.
+    is_stepping = phase in {CanaryPhase.PROGRESSING, CanaryPhase.PROMOTING}
+    last_step = status.get("lastTransitionTime") if is_stepping else conditions[0].get("lastUpdateTime")
+    lead = controller_clock.read_lead(document)
+    return Canary(
+        ref=CanaryRef(metadata.get("namespace", ""), metadata["name"]),
+        uid=str(metadata.get("uid", "")),
+        phase=phase,
+        revision=field_text(status, "lastAppliedSpec"),
+        promoted_revision=field_text(status, "lastPromotedSpec"),
+        analysis_started_at=controller_clock.read_time(conditions[0].get("lastTransitionTime"), lead),
+        status_weight=int(status.get("canaryWeight") or 0),
+        workload=workload,
+        workload_kind=field_text(target, "kind"),
+        service=str((spec.get("service") or {}).get("name") or workload),
+        provider=field_text(spec, "provider"),
+        deleting=bool(metadata.get("deletionTimestamp")),
+        resource_version=str(metadata.get("resourceVersion", "")),
+        progress_deadline=_read_integer(spec.get("progressDeadlineSeconds")),
+        saved_progress_deadline=_read_saved_deadline(annotations),
+        analysis_skipped=_read_skipped_analysis(annotations),
+        skips_analysis=bool(spec.get("skipAnalysis") or analysis.get("skipAnalysis")),
+        analysis_interval=field_text(analysis, "interval"),
+        weight_steps=_read_weight_steps(analysis),
+        is_promoted_without_users=_is_plain_blue_green(analysis),
+        uses_step_weights=bool(analysis.get("stepWeights")) and not _read_integer(analysis.get("stepWeight")),
+        config_hash=_hash_configs(configs),
+        config_digests=digests,
+        stable_config_digests=digests if phase in {CanaryPhase.INITIALIZED, CanaryPhase.SUCCEEDED} else "",
+        tracked_configs=tuple(sorted(configs)),
+        checksum=compute_checksum(status),
+        webhook_types=webhook_types,
+        hold_webhook_types=frozenset(_read_webhook_types(own_webhooks, hold_only=True)) - webhook_types,
+        is_drill=bool(spec.get("suspend")) and annotations.get(DRILL) == "true",
+        labels=string_map(metadata.get("labels")),
+        analysis=_read_failed_checks(analysis, status),
+        failure=_read_failure(analysis, status),
+        stepped_at=controller_clock.read_time(last_step, lead),
+        clock_lag=controller_clock.read_lag(document),
+        team_webhooks=_read_team_webhooks(analysis),
+        own_webhooks=tuple(own_webhooks),
+        **_read_own_changes(document),
+        **model_annotations.read(annotations),
+    )
+
+
+def _read_own_changes(document: Mapping[str, Any]) -> dict[str, Any]:
+    """The fields of ``Canary`` that tell Pullback's changes of the object from those of the team."""
+    own, paths = read_suspension(document), (WEBHOOKS_PATH, *_SWITCH_PATHS.values())
+    is_own = own is not None and own.is_in_force and own.switch is Switch.SUSPEND
+    return {
+        "suspended": bool(read_switch(document, Switch.SUSPEND)) and not is_own,
+        "suspension": own,
+        "declares_suspension": _declares_suspension(document),
+        "webhook_copy": webhook_copy.read(at(document, "metadata", "annotations", webhook_copy.ANNOTATION)),
+        "gitops_tool": managed_fields.find_gitops_tool(document),
+        "owns_settings": any(FIELD_MANAGER in managed_fields.list_owners(document, *path) for path in paths),
+        "is_told_to_fail": (_read_integer(at(document, "status", "failedChecks")) or 0) >= FAILING_CHECKS,
+        "has_mirror": bool(at(document, "spec", "analysis", "mirror")),
+    }
+
+
+def read_suspension(document: Mapping[str, Any]) -> Suspension | None:
+    """A team that applies ``spec.suspend`` during Pullback's suspension takes it over."""
+    own = suspension.read(at(document, "metadata", "annotations", suspension.ANNOTATION))
+    if own is None or own.switch is None:
+        return own
+    is_taken_over = own.switch is Switch.SUSPEND and _declares_suspension(document)
+    is_changed = read_switch(document, own.switch) != SWITCHED[own.switch]
+    return dataclasses.replace(own, is_undone=is_taken_over or is_changed)
+
+
+def read_switch(document: Mapping[str, Any], switch: Switch) -> int | None:
+    return _read_integer(at(document, *_SWITCH_PATHS[switch]))
+
+
+def _declares_suspension(document: Mapping[str, Any]) -> bool:
+    path = _SWITCH_PATHS[Switch.SUSPEND]
+    is_owned = bool(at(document, *path)) and bool(managed_fields.list_owners(document, *path) - {FIELD_MANAGER})
+    return is_owned or bool(at(managed_fields.read_last_applied(document), *path))
+
+
+def list_with_lost_webhooks(document: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """The webhooks of the ``Canary`` in their order, and then those of Pullback that a deployment has removed."""
+    canary = read_canary(document)
+    lost = canary.webhook_copy.find_lost(canary.own_webhooks) if canary.webhook_copy is not None else []
+    return [*sequence(at(document, *WEBHOOKS_PATH)), *lost]
+
+
+def _count_failed_checks(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> tuple[int, int]:
+    """Their number, and the number that ends the release."""
+    failed = (_read_integer(status.get("failedChecks")) or 0) % FAILING_CHECKS
+    return failed, _read_integer(analysis.get("threshold")) or 1
+
+
+def _read_failure(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> ControllerFailure | None:
+    """Flagger fails the revision one interval after the last failed check."""
+    failed, threshold = _count_failed_checks(analysis, status)
+    return ControllerFailure(FailureKind.CHECK) if failed >= threshold else None
+
+
+def _read_failed_checks(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> ControllerAnalysis | None:
+    failed, threshold = _count_failed_checks(analysis, status)
+    if not failed:
+        return None
+    return ControllerAnalysis(describe_failures("Flagger's own checks have", failed, threshold), has_failures=True)
+
+
+def build_webhooks(url: str, namespace: str, password: str, *, with_counted: bool = False) -> list[dict[str, Any]]:
+    """``spec.analysis.webhooks`` for the canaries of a namespace.
+
+    ``url`` is the URL of Pullback without a path. ``with_counted`` includes the types in ``COUNTED_WEBHOOKS``.
+    """
+    scheme, _, host = url.partition("://")
+    return [
+        {
+            "name": f"pullback-{type_}",
+            "type": type_.value,
+            "url": f"{scheme}://{namespace}:{password}@{host}{WEBHOOK_PATH}{type_}",
+            "timeout": timeout,
+            # Otherwise Flagger posts "waiting for approval" at every interval of a soak time or a hold.
+            **({"muteAlert": True} if type_ in HOLD_WEBHOOKS else {}),
+        }
+        for type_, timeout in _WEBHOOK_TIMEOUTS.items()
+        if with_counted or type_ not in COUNTED_WEBHOOKS
+    ]
+
+
+def compute_checksum(status: Mapping[str, Any]) -> str:
+    """The ``checksum`` in Flagger's webhooks about a ``Canary`` with this status. Empty before its first revision.
+
+    It is not learned from webhooks, so that a webhook with a false checksum has no effect.
+    """
+    revision, configs = status.get("lastAppliedSpec"), status.get("trackedConfigs")
+    if not revision:
+        return ""
+    if isinstance(configs, dict):
+        tracked = f"map[{' '.join(f'{name}:{configs[name]}' for name in sorted(configs))}]"
+    else:
+        tracked = "<nil>"
+    checksum = _CHECKSUM_START
+    for byte in f"{tracked} LastAppliedSpec:(string){revision}}}".encode():
+        checksum = ((checksum ^ byte) * 0x01000193) & 0xFFFFFFFF
+    return str(checksum).translate(_SAFE_DIGITS)
+
+
+def write_skipped_analysis(skipped: SkippedAnalysis) -> str:
+    """The value of the annotation ``ANALYSIS_SKIPPED``."""
+    return json.dumps({
+        "templateHash": skipped.template_hash,
+        "since": formats.format_time(skipped.since),
+        "originals": dict(skipped.originals),
+    })  # fmt: skip
+
+
+def _read_skipped_analysis(annotations: Mapping[str, str]) -> SkippedAnalysis | None:
+    """Without a valid original, ``skipAnalysis`` is removed, so that Flagger analyses revisions again."""
+    value = annotations.get(ANALYSIS_SKIPPED)
+    if not value:
+        return None
+    try:
+        fields = mapping(json.loads(value))
+    except (TypeError, ValueError, RecursionError):
+        fields = {}
+    originals = fields.get("originals")
+    if not isinstance(originals, dict):
+        originals = {"skipAnalysis": None}
+    return SkippedAnalysis(
+        template_hash=field_text(fields, "templateHash"),
+        since=formats.parse_time(fields.get("since")) or datetime.datetime.fromtimestamp(0, datetime.UTC),
+        originals=tuple(
+            (name, original if isinstance(original, type(SKIP_ANALYSIS_FIELDS[name])) else None)
+            for name, original in sorted(originals.items())
+            if name in SKIP_ANALYSIS_FIELDS
+        ),
+    )
+
+
+def _read_saved_deadline(annotations: Mapping[str, str]) -> SavedDeadline | None:
+    value = str(read_annotation(annotations, SAVED_DEADLINE) or "")
+    if value == ABSENT:
+        return SavedDeadline(None)
+    is_valid = formats.is_digits(value) and len(value) <= _MAX_DEADLINE_DIGITS
+    return SavedDeadline(int(value)) if is_valid else None
+
+
+def starts_without_gate(analysis: Mapping[str, Any]) -> bool:
+    """Before an A/B test, or blue-green with a mirror, only ``pre-rollout`` can keep requests from the new pods."""
+    return bool(_read_integer(analysis.get("iterations"))) and not _is_plain_blue_green(analysis)
+
+
+def _is_plain_blue_green(analysis: Mapping[str, Any]) -> bool:
+    """An A/B test and a mirror have iterations too, but they give the canary requests of users."""
+    return bool(_read_integer(analysis.get("iterations"))) and not (analysis.get("match") or analysis.get("mirror"))
+
+
+def _read_weight_steps(analysis: Mapping[str, Any]) -> tuple[float, ...]:
+    """Multiples of ``stepWeight`` until ``maxWeight`` (100 by default) is reached, else ``stepWeights``."""
+    if _read_integer(analysis.get("iterations")):
+        return ()  # blue/green or A/B testing, for which Flagger ignores the steps
+    step, maximum = _read_integer(analysis.get("stepWeight")), _read_integer(analysis.get("maxWeight")) or 100
+    if step and step > 0:
+        return tuple(float(min(weight, 100)) for weight in range(step, min(maximum, 100) + step, step))
+    return tuple(sorted(float(weight) for weight in sequence(analysis.get("stepWeights")) if isinstance(weight, int)))
+
+
+def _hash_configs(configs: Mapping[str, Any]) -> str:
+    if not configs:
+        return ""
+    return hashlib.sha256(json.dumps(configs, sort_keys=True).encode()).hexdigest()[:10]
+
+
+def _digest_configs(configs: Mapping[str, Any]) -> str:
+    if not configs:
+        return ""
+    secrets = {name: value for name, value in configs.items() if name.startswith("secret/")}
+    config_maps = {name: value for name, value in configs.items() if name not in secrets}
+    return f"{_hash_configs(config_maps)}/{_hash_configs(secrets)}"
+
+
+def is_hold_only(webhook: Mapping[str, Any]) -> bool:
+    return webhook.get("type") in HOLD_WEBHOOKS and HOLD_ONLY.items() <= mapping(webhook.get("metadata")).items()
+
+
+def _read_webhook_types(own_webhooks: list[Mapping[str, Any]], *, hold_only: bool) -> list[str]:
+    return [read_webhook_type(webhook) for webhook in own_webhooks if is_hold_only(webhook) is hold_only]
+
+
+def _read_team_webhooks(analysis: Mapping[str, Any]) -> tuple[TeamWebhook, ...]:
+    found = []
+    for webhook in _list_webhooks(analysis):
+        if not calls_pullback(webhook):
+            timeout = formats.duration_or_default(field_text(webhook, "timeout"), _DEFAULT_WEBHOOK_SECONDS)
+            attempts = 1 + (_read_integer(webhook.get("retries")) or 0)
+            found.append(TeamWebhook(field_text(webhook, "name"), read_webhook_type(webhook), attempts * timeout))
+    return tuple(found)
+
+
+def _list_webhooks(analysis: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    return [webhook for webhook in analysis.get("webhooks") or () if isinstance(webhook, dict)]
+
+
+def read_webhook_type(webhook: Mapping[str, Any]) -> str:
+    # Flagger's default type is rollout.
+    return str(webhook.get("type") or "rollout")
+
+
+def read_webhook_url(webhook: Mapping[str, Any]) -> str:
+    return field_text(webhook, "url")
+
+
+def calls_pullback(webhook: Mapping[str, Any]) -> bool:
+    type_, url = read_webhook_type(webhook), read_webhook_url(webhook)
+    return url.partition("?")[0].endswith(WEBHOOK_PATH + type_) or find_short_webhook(url) == type_
+
+
+def _read_integer(value: Any) -> int | None:
+    return value if isinstance(value, int) else None

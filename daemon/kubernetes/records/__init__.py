@@ -1,0 +1,1 @@
+"""Reads and writes ``Rollback`` and ``CanaryRevision`` objects."""

@@ -1,0 +1,1 @@
+"""Reads and writes Deployments, their Services and their autoscalers."""

@@ -1,0 +1,42 @@
+"""Parses Services. Only their selectors and ports stay in memory."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from daemon.kubernetes.object_parser import object_parser
+from daemon.kubernetes.workloads.fallback_client import ORIGINAL_SELECTOR
+from daemon.migrations.annotations import read_annotation
+from daemon.model.annotations import FREEZE, FREEZE_PASSED, PROTECTED_CANARY, read_declared_workloads
+from daemon.model.freeze import read_freeze
+from daemon.model.service import ServicePort, ServiceSpec
+from daemon.util.parsing.lenient import mapping, sequence, string_map, text
+
+_MAX_PORTS = 100
+
+
+@object_parser("Service")
+def read_service(document: Mapping[str, Any]) -> ServiceSpec:
+    metadata, spec = document["metadata"], mapping(document.get("spec"))
+    ports = map(mapping, sequence(spec.get("ports"))[:_MAX_PORTS])
+    annotations = string_map(metadata.get("annotations"))
+    return ServiceSpec(
+        namespace=metadata.get("namespace", ""),
+        name=metadata["name"],
+        selector=string_map(spec.get("selector")),
+        ports=tuple(
+            ServicePort(one["port"], text(one.get("name")), str(one.get("targetPort") or one["port"]), _is_grpc(one))
+            for one in ports
+            if type(one.get("port")) is int and one.get("protocol", "TCP") == "TCP"
+        ),
+        declared_workloads=read_declared_workloads(annotations),
+        is_redirected=bool(read_annotation(annotations, ORIGINAL_SELECTOR)),
+        protected_canary=annotations.get(PROTECTED_CANARY, "").strip(),
+        freeze=read_freeze(annotations.get(FREEZE)),
+        freeze_passed=annotations.get(FREEZE_PASSED, "").strip(),
+    )
+
+
+def _is_grpc(port: Mapping[str, Any]) -> bool:
+    """Kubernetes has no ``appProtocol`` for gRPC. Gateways need ``kubernetes.io/h2c``, so only a name can tell."""
+    protocol, *names = (text(port.get(field)).lower() for field in ("appProtocol", "name", "targetPort"))
+    return protocol != "http" and any(word.startswith("grpc") for word in (protocol, *names))

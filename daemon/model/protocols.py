@@ -1,0 +1,503 @@
+"""Interfaces between the controller and the systems around it.
+
+The controller reaches the clock, randomness and all other systems only through these protocols, so that tests can run
+it with simulated systems and a virtual clock.
+"""
+
+import datetime
+from collections.abc import Sequence
+from typing import Protocol
+
+from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert
+from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert, Revert, Workload
+from daemon.model.decision import Decision, Reason, RollbackRequest
+from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, RejectedWebhook
+from daemon.model.gitops import WeightDrift
+from daemon.model.measurements import (
+    ChartMetric,
+    ChartRange,
+    ChartSource,
+    MeasuredPod,
+    Points,
+    Readings,
+    RequestCounters,
+    RequestFinding,
+)
+from daemon.model.notice import Button, ChannelStyle, Notice
+from daemon.model.release_memory import ReleaseMemory
+from daemon.model.resources import LeaderElectionRecord
+from daemon.model.revision import CanaryRevision, MissedAlert, NewRevision, PodTemplate, RevertState
+from daemon.model.rollback import NewRollback, Rollback, StatusPatch
+from daemon.model.rollback_status import PausedAutoscaler
+from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef, RouteStatus
+from daemon.model.steps import StepResult
+from daemon.model.suspension import Suspension
+from daemon.model.webhook_copy import WebhookCopy
+from daemon.util.errors import ExternalError
+
+
+class CacheStatus(Protocol):
+    """Whether the cached objects are complete and up to date."""
+
+    @property
+    def has_synced(self) -> bool:
+        """Every kind was listed once, or is not installed."""
+        ...
+
+    def is_kind_current(self, kind: str, namespace: str) -> bool: ...
+
+    def are_all_kinds_current(self, *namespaces: str) -> bool:
+        """Whether all kinds are up to date, and these namespaces can be read."""
+        ...
+
+    def describe_problem(self) -> str:
+        """One line about the first kind that is missing or out of date. Empty if there is none."""
+        ...
+
+
+class LeaderStatus(Protocol):
+    """Whether this replica is the leader."""
+
+    @property
+    def is_leading(self) -> bool: ...
+
+
+class RouteClient(Protocol):
+    """Reads and writes route objects."""
+
+    async def write(self, patch: RoutePatch, backends: CanaryBackends) -> Route:
+        """Applies one patch, once, for the canary with these backends.
+
+        Raises Conflict if the object has changed since the patch was planned, and Rejected if the patch would change
+        requests that are not this canary's.
+        """
+        ...
+
+    async def read(self, ref: RouteRef) -> Route | None:
+        """The current object from the API server. None if it does not exist."""
+        ...
+
+    async def release_fields(self, ref: RouteRef) -> Route:
+        """Gives up the daemon's ownership of fields. No value changes."""
+        ...
+
+
+class CanaryClient(Protocol):
+    """Writes annotations and settings of canary objects."""
+
+    async def add_alert_pause(self, canary: CanaryRef, pause: AlertPause) -> Canary: ...
+
+    async def remove_alert_pauses(self, canary: CanaryRef, fingerprints: Sequence[str]) -> Canary: ...
+
+    async def resolve_alert(self, canary: CanaryRef, resolved: ResolvedAlert, pauses: Sequence[str]) -> Canary:
+        """Stores the end of an alert, and removes the pauses with these fingerprints by the same write."""
+        ...
+
+    async def forget_resolved_alerts(self, canary: CanaryRef, fingerprints: Sequence[str]) -> Canary: ...
+
+    async def shorten_deadline(self, canary: CanaryRef, original: int | None, seconds: int) -> Canary:
+        """Shortens the progress deadline, and saves ``original`` (None: absent) in an annotation by the same write.
+
+        Raises Conflict if the deadline is no longer ``original``.
+        """
+        ...
+
+    async def restore_deadline(self, canary: CanaryRef, expected: int | None, original: int | None) -> Canary:
+        """Restores the progress deadline and removes the annotation.
+
+        Raises Conflict if the deadline is no longer ``expected``.
+        """
+        ...
+
+    async def set_interval(self, canary: Canary, interval: str | None) -> Canary:
+        """Writes Flagger's ``analysis.interval``, or removes it. Raises Conflict if the object has changed."""
+        ...
+
+    async def abort(self, canary: CanaryRef) -> Canary:
+        """Requests that the controller aborts the revision. Idempotent."""
+        ...
+
+    async def mark_approval_used(
+        self, canary: CanaryRef, approval: Approval, analysis_started_at: datetime.datetime
+    ) -> Canary:
+        """Records that the promotion of this analysis has used the approval.
+
+        Raises Conflict if the object no longer has this approval.
+        """
+        ...
+
+    async def remove_advance_request(self, canary: Canary) -> Canary:
+        """Removes an ``advance-to`` annotation. Raises Conflict if the object has changed."""
+        ...
+
+    async def request_weight(
+        self, canary: CanaryRef, revision: str, weight: float, by: str, rules: Sequence[tuple[str, float]]
+    ) -> Canary:
+        """Writes ``advance-to`` for this revision, and with ``rules`` only for these."""
+        ...
+
+    async def bind_advance_request(self, canary: Canary) -> Canary:
+        """Records the current revision for an ``advance-to`` annotation. Raises Conflict if the object has changed."""
+        ...
+
+
+class FlaggerClient(Protocol):
+    """Each write raises Conflict if what it depends on has changed since ``canary`` was read."""
+
+    async def suspend(self, canary: Canary, wanted: Suspension | None) -> Canary: ...
+
+    async def keep_webhooks(self, canary: Canary, copy: WebhookCopy, *, restores: bool) -> Canary:
+        """Stores the copy. ``restores`` also adds its lost webhooks after those of the team."""
+        ...
+
+    async def set_failing(self, canary: Canary, *, is_failing: bool) -> Canary:
+        """Makes Flagger fail this release in its next pass, or takes that back. Flagger's own count is kept."""
+        ...
+
+    async def release_fields(self, ref: CanaryRef) -> Canary: ...
+
+
+class FallbackClient(Protocol):
+    """Stops a canary whose route cannot be written.
+
+    ``canary`` is the canary for which the daemon writes. Each method raises Rejected if another canary owns the object.
+    """
+
+    async def redirect_service(self, canary: CanaryRef, namespace: str, service: str, stable: str) -> None:
+        """Copies the selector of the Service ``stable`` to ``service``. Idempotent.
+
+        Raises Rejected if the Services have different ports.
+        """
+        ...
+
+    async def restore_service(self, canary: CanaryRef, namespace: str, service: str) -> None:
+        """Restores the Service's own selector if Pullback has changed it. Idempotent."""
+        ...
+
+    async def scale_down(self, canary: CanaryRef, workload: Workload) -> None:
+        """Raises Conflict if the workload has changed since it was observed."""
+        ...
+
+
+class RevisionClient(Protocol):
+    """Reads and writes ``CanaryRevision`` objects."""
+
+    async def create(self, record: NewRevision) -> CanaryRevision:
+        """Creates the object, or returns the existing one of that name."""
+        ...
+
+    async def update_status(self, before: CanaryRevision, after: CanaryRevision) -> CanaryRevision:
+        """Writes the differences. Raises Conflict if the object is no longer ``before``."""
+        ...
+
+    async def read(self, namespace: str, name: str) -> CanaryRevision | None:
+        """The current object from the API server, not from the cache. None if it does not exist."""
+        ...
+
+    async def remove_owner(self, record: CanaryRevision) -> None:
+        """The record then outlasts the canary's object."""
+        ...
+
+    async def delete(self, record: CanaryRevision) -> None:
+        """Raises Conflict if the object has changed since it was read."""
+        ...
+
+
+class WorkloadClient(Protocol):
+    """Scales workloads and pauses their autoscalers.
+
+    ``canary`` is the canary for which the daemon writes. Each write raises Rejected if the object is not that canary's.
+    """
+
+    async def scale(self, canary: CanaryRef, workload: Workload, replicas: int) -> None:
+        """Raises Conflict if the workload has changed since it was observed."""
+        ...
+
+    async def empty_replica_set(self, canary: CanaryRef, pods: Workload) -> None:
+        """Scales it to 0. Raises Conflict if it has changed since it was observed."""
+        ...
+
+    async def list_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
+        """The active autoscalers of the workload, each with the value to restore after a pause."""
+        ...
+
+    async def pause_autoscaler(self, canary: CanaryRef, autoscaler: PausedAutoscaler) -> None:
+        """Idempotent. A missing autoscaler is not an error."""
+        ...
+
+    async def restore_autoscaler(self, canary: CanaryRef, autoscaler: PausedAutoscaler) -> None:
+        """Idempotent. A missing autoscaler is not an error."""
+        ...
+
+    async def list_paused_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
+        """The workload's autoscalers with an annotation of Pullback, even if their ``Rollback`` no longer exists."""
+        ...
+
+
+class RevertClient(Protocol):
+    """Reads and writes the objects that a revert to an earlier version changes.
+
+    Each write raises Conflict if the object has changed since it was read.
+    """
+
+    async def read(self, canary: Canary) -> RevertState:
+        """Raises NotFound if the canary or its workload does not exist."""
+        ...
+
+    async def read_history(self, canary: Canary) -> tuple[tuple[PodTemplate, ...], tuple[PodTemplate, ...]]:
+        """The earlier pod templates of the workload that is written, and of the Deployment that serves requests."""
+        ...
+
+    async def write_template(self, canary: Canary, state: RevertState, template: PodTemplate, revert: Revert) -> None:
+        """Writes the pod template, and by the same write the annotation that identifies it as a revert."""
+        ...
+
+    async def skip_analysis(self, canary: Canary, template_hash: str, now: datetime.datetime) -> Canary:
+        """Lets the controller promote this pod template without an analysis. Idempotent."""
+        ...
+
+    async def restore_analysis(self, canary: Canary) -> Canary:
+        """Restores what ``skip_analysis`` changed, unless somebody else has changed it since. Idempotent."""
+        ...
+
+    async def scale_target(self, canary: Canary, workload: Workload, replicas: int) -> None:
+        """Raises Conflict if the Deployment has changed since ``workload`` was read."""
+        ...
+
+    async def restore_stable(self, canary: Canary, images: tuple[str, ...]) -> None:
+        """Writes the earlier pod template with these images to Flagger's primary. Raises Rejected if there is none."""
+        ...
+
+
+class AlertQuery(Protocol):
+    """Reads alerts from Alertmanager."""
+
+    async def read_firing_alerts(self) -> AlertGroup:
+        """All firing alerts that are neither silenced nor inhibited."""
+        ...
+
+
+class RollbackClient(Protocol):
+    """Reads and writes ``Rollback`` objects."""
+
+    async def create(self, record: NewRollback) -> Rollback:
+        """Creates the object, or returns the existing one of that name."""
+        ...
+
+    async def update_status(self, namespace: str, name: str, patch: StatusPatch, *, resource_version: str) -> Rollback:
+        """Raises Conflict if the object no longer has this resource version."""
+        ...
+
+    async def read(self, namespace: str, name: str) -> Rollback | None:
+        """The current object from the API server, not from the cache. None if it does not exist."""
+        ...
+
+    async def delete(self, record: Rollback) -> None:
+        """Raises Conflict if the object has changed since it was read."""
+        ...
+
+
+class LeaseClient(Protocol):
+    """Reads and writes one ``Lease``. Raises ExternalError."""
+
+    async def read(self) -> LeaderElectionRecord:
+        """Raises NotFound."""
+        ...
+
+    async def create(self, lease: LeaderElectionRecord) -> LeaderElectionRecord:
+        """Raises AlreadyExists."""
+        ...
+
+    async def replace(self, lease: LeaderElectionRecord) -> LeaderElectionRecord:
+        """Raises Conflict or NotFound if ``lease.resource_version`` is not the current version."""
+        ...
+
+
+class TrafficMetrics(Protocol):
+    """Reads the traffic of canaries from the metrics of the data plane."""
+
+    def has_canary_metrics(self, canary: Canary) -> bool:
+        """Whether the metrics distinguish this canary's requests from those of the stable version."""
+        ...
+
+    async def read_canary_rate(self, canary: Canary) -> float | None:
+        """Requests per second that reach the canary. None without data."""
+        ...
+
+    async def read_last_request_time(
+        self, canary: Canary, since: datetime.datetime, until: datetime.datetime
+    ) -> datetime.datetime | None:
+        """The time after which no request to the canary is counted. None if none is counted in this period."""
+        ...
+
+    async def read_missing_metrics(self) -> tuple[str, ...]:
+        """Required metrics that the metrics server does not have."""
+        ...
+
+    async def read_propagation_time(self) -> float | None:
+        """Seconds in which all proxies of the mesh have recently applied a change. None if it is not measured."""
+        ...
+
+
+class PodClient(Protocol):
+    """Finds the pods of a canary."""
+
+    async def find_pods(self, canary: Canary, workload: Workload | None, *, stable: bool) -> tuple[MeasuredPod, ...]:
+        """The running pods of one version. ``workload`` runs them."""
+        ...
+
+
+class PodMetrics(Protocol):
+    """The requests that a pod has served, by its own counters."""
+
+    async def read(self, pod: MeasuredPod) -> RequestCounters:
+        """The counters since the start of the pod. Raises ExternalError if they cannot be read in time."""
+        ...
+
+
+class RequestComparison(Protocol):
+    """Compares the requests of a canary with those of stable."""
+
+    def compare(self, canary: Canary, weight: float, margin: float, certainty: float) -> CheckResult:
+        """Passes if the canary fails less than ``margin`` (a fraction) more of its requests than stable, with this
+        certainty. Fails if it is found to be worse. Measurements begin with the first call."""
+        ...
+
+
+class CanaryMetrics(Protocol):
+    """Reads the series of charts. All methods raise the family of ExternalError."""
+
+    async def read(self, metric: ChartMetric, sources: frozenset[ChartSource], span: ChartRange) -> Readings:
+        """A source without series is missing in the answer."""
+        ...
+
+    async def read_counters(self, source: ChartSource, span: ChartRange) -> tuple[Points, Points]:
+        """All requests so far, and the failed ones."""
+        ...
+
+    async def read_query(self, query: str, span: ChartRange) -> Points:
+        """The only series of a PromQL query."""
+        ...
+
+
+class Check(Protocol):
+    """A test that a gate requires. It can be repeated, and never runs twice at the same time for one target."""
+
+    @property
+    def timeout(self) -> float:
+        """Maximum duration of a run in seconds."""
+        ...
+
+    @property
+    def once(self) -> bool:
+        """Whether one success is valid for the whole revision (acceptance), or the check is repeated (health)."""
+        ...
+
+    async def run(self, target: CheckTarget) -> CheckResult:
+        """Raises ExternalError if there is no result. This does not count as a failure of the canary."""
+        ...
+
+
+class Notifier(Protocol):
+    """Delivers notices to one channel: a chat, an incident service or a webhook."""
+
+    @property
+    def style(self) -> ChannelStyle: ...
+
+    @property
+    def closes_incidents(self) -> bool:
+        """Whether incidents are closed when the rollback has completed (INCIDENT only)."""
+        ...
+
+    async def deliver(self, notice: Notice, reference: str, *, uncertain: bool) -> str:
+        """Delivers one notice and returns the channel's reference to the message or incident of this rollback.
+
+        ``reference`` is the result of the previous delivery, and empty before the first. ``uncertain`` is set if the
+        channel may have accepted this notice in an earlier attempt. A channel that can find out, or that recognizes
+        duplicates by ``notice.summary.dedup_key``, must not show it twice.
+
+        Raises Unavailable (retry), RateLimited (retry after a pause) or Rejected (do not retry).
+        """
+        ...
+
+
+class Observer:
+    """Receives internal events, for metrics, logs and the revision timeline.
+
+    The daemon does not wait for observers, and their errors do not affect it.
+    """
+
+    def alert_evaluated(
+        self, source: AlertSource, decision: Decision, canary: CanaryRef | None, alert: Alert
+    ) -> None: ...
+
+    def alert_missed(self, missed: MissedAlert) -> None:
+        """An alert that would roll back matches no single canary, while some are active."""
+
+    def alert_malformed(self, alert: MalformedAlert) -> None: ...
+
+    def alert_failed(self, fingerprint: str, error: BaseException) -> None:
+        """The evaluation of an alert has failed with an unexpected error. The sender retries."""
+
+    def group_truncated(self, count: int, group_key: str) -> None: ...
+
+    def rollback_decided(self, canary: CanaryRef, request: RollbackRequest, decision: Decision) -> None: ...
+
+    def step_done(self, canary: CanaryRef, result: StepResult) -> None: ...
+
+    def phase_changed(self, before: Rollback | None, after: Rollback) -> None: ...
+
+    def drift_corrected(
+        self, canary: CanaryRef, route: RouteStatus, by: WeightDrift | None = None, times: int = 1
+    ) -> None:
+        """A raised weight was set back to zero. ``by`` is set if a GitOps controller raised it. ``times`` is the number
+        of corrections in this rollback."""
+
+    def escalated(self, canary: CanaryRef, reason: Reason, detail: str, manual_commands: Sequence[str]) -> None:
+        """A person must act. ``manual_commands`` do what Pullback could not do."""
+
+    def gate_answered(self, webhook: FlaggerWebhook, decision: Decision, *, opened: bool) -> None: ...
+
+    def check_finished(self, gate: str, target: CheckTarget, status: CheckStatus) -> None: ...
+
+    def request_answered(self, route: str, method: str, status: int, seconds: float) -> None: ...
+
+    def request_refused(self, route: str, reason: str) -> None:
+        """The HTTP server has refused a request. ``reason`` contains no credentials."""
+
+    def webhook_rejected(self, webhook: RejectedWebhook) -> None: ...
+
+    def button_clicked(self, canary: CanaryRef, revision: str, button: Button, person: str, result: str) -> None:
+        """A person has clicked a button of a notice about this revision. ``result`` is one line."""
+
+    def notice_sent(self, canary: CanaryRef, channel: str, key: str, error: ExternalError | None) -> None:
+        """A channel has accepted a notice, or failed with ``error``."""
+
+    def task_failed(self, canary: CanaryRef, leader_task: str, error: ExternalError) -> None:
+        """A leader task has failed and is retried. Other tasks continue."""
+
+    def hold_changed(self, canary: CanaryRef, detail: str) -> None:
+        """A hold has begun or ended, or has set the weight back."""
+
+    def webhooks_restored(self, canary: CanaryRef) -> None:
+        """A deployment had removed Pullback's webhooks from a ``Canary``."""
+
+    def requests_compared(self, canary: CanaryRef, result: CheckResult) -> None:
+        """The leader reports the comparison of a canary's requests with those of stable, at an interval."""
+
+    def rollback_judged(self, canary: CanaryRef, template: str, memory: ReleaseMemory) -> None:
+        """The leader reports what the requests show since the release of this pod template was stopped."""
+
+    def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
+        """The requests of a canary fail, or take long, more often than those of stable."""
+
+    def record_deleted(self, canary: CanaryRef, name: str) -> None:
+        """An old record was deleted."""
+
+    def alerts_polled(self, count: int, error: ExternalError | None) -> None:
+        """Alertmanager has returned ``count`` firing alerts, or failed with ``error``."""
+
+    def leadership_changed(self, event: str, detail: str, *, leading: bool) -> None: ...
+
+    def reconcile_failed(self, canary: CanaryRef, error: BaseException) -> None:
+        """A pass has failed with an unexpected error and is retried."""

@@ -1,0 +1,1 @@
+"""What Pullback knows of Prometheus and Alertmanager, and their clients."""

@@ -1,0 +1,1 @@
+"""The alerts of Alertmanager, and its routing tree."""

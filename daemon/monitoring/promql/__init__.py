@@ -1,0 +1,1 @@
+"""Parses, examines and writes PromQL. Pure."""

@@ -1,0 +1,1 @@
+"""What people read and do: accounts, notices, the status, and actions."""

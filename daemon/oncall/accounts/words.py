@@ -1,0 +1,46 @@
+"""Turns stored texts into sentences."""
+
+import re
+
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
+from daemon.util.parsing.text import truncate_line
+
+_STATISTICS = re.compile(r"; (if requests fail independently, )?a false alarm.*")
+"""The reason of a detected problem continues with its probability, which people on call do not need."""
+_MAX_VERSION_LENGTH = 24
+"""The hash of a commit as an image tag would fill a third of a title."""
+
+
+def sentence(words: str) -> str:
+    words = end_sentence(words)
+    return words[:1].upper() + words[1:]
+
+
+def end_sentence(words: str) -> str:
+    """For a text that can begin with a name, whose spelling must stay."""
+    words = words.strip()
+    return words if not words or words.endswith((".", "!", "?", "…")) else f"{words}."
+
+
+def without_statistics(evidence: str) -> str:
+    return _STATISTICS.sub("", evidence)
+
+
+def split_evidence(evidence: str) -> str:
+    """One sentence for each of the statements that the detection has joined with semicolons."""
+    return " ".join(map(sentence, without_statistics(evidence).split("; ")))
+
+
+def without_command(detail: str) -> str:
+    """The detail of a decision can end with a command. In an account, the advice has it."""
+    return detail.partition(": pullback ")[0].partition("; to repair it: ")[0].removesuffix("; revert the workload")
+
+
+def shorten_version(version: str) -> str:
+    return truncate_line(version, _MAX_VERSION_LENGTH)
+
+
+def name_version(record: CanaryRevision | Rollback) -> str:
+    name = shorten_version(record.version)
+    return (record.add_suffix(name) if isinstance(record, CanaryRevision) else name) or "the new version"

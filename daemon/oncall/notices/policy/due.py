@@ -1,0 +1,83 @@
+"""What a finder of notices reads, and how it builds the notices that are due. Pure."""
+
+import dataclasses
+import datetime
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from daemon.cluster.policy.empty_routes import Destinations
+from daemon.model.account import Account
+from daemon.model.canary import Canary, CanaryRef, Workload
+from daemon.model.limit import TrafficLimit
+from daemon.model.notice import ChannelStyle, DeliveryState, Fact, Notice, NoticeSummary, RollbackState, Severity
+from daemon.model.revision import CanaryRevision, list_recent
+from daemon.model.rollback import Rollback
+from daemon.oncall.notices.policy import revision_notices
+
+MAX_AGE = datetime.timedelta(hours=1)
+"""A new channel gets no notices about the past."""
+
+
+class ReleaseFacts(NamedTuple):
+    """One canary, as one channel sees it."""
+
+    now: datetime.datetime
+    canary: Canary
+    revisions: Sequence[CanaryRevision]
+    rollbacks: Sequence[Rollback]
+    style: ChannelStyle
+    severity: Severity
+    delivery: Callable[[CanaryRevision], DeliveryState]
+    destinations: Callable[[Canary], Destinations]
+    revisions_of: Callable[[CanaryRef], Sequence[CanaryRevision]]
+    limit: Callable[[Canary], TrafficLimit]
+    canaries: Callable[[], Iterable[Canary]] = tuple
+
+    @property
+    def recent(self) -> list[CanaryRevision]:
+        """No notice is about any other revision."""
+        return list_recent(self.revisions)
+
+
+class DueNotice(NamedTuple):
+    """``record`` keeps its delivery. ``notice`` is None if the channel takes no such notice."""
+
+    record: CanaryRevision
+    notice: Notice | None
+    patience: float = 0.0
+    """Seconds for which its cause must last. Infinite while it waits for other canaries."""
+
+
+def warn(
+    facts: ReleaseFacts,
+    record: CanaryRevision,
+    kind: str,
+    account: Account,
+    details: tuple[Fact, ...] = (),
+    state: RollbackState = RollbackState.ACTION_REQUIRED,
+) -> Notice | None:
+    """Pages nobody. An analysis gets one notice of each ``kind``."""
+    key = f"{kind}-{record.attempt}"
+    summary = dataclasses.replace(summarize(facts, record, key, account), facts=details, state=state)
+    return revision_notices.build_warning(key, summary, facts.style, facts.now)
+
+
+def page(facts: ReleaseFacts, record: CanaryRevision, key: str, account: Account) -> Notice:
+    return revision_notices.build_page(key, summarize(facts, record, key, account), facts.style, facts.now)
+
+
+def close(facts: ReleaseFacts, record: CanaryRevision, key: str, reason: str) -> Notice:
+    return revision_notices.build_closing(record, facts.canary, key, facts.severity, reason, facts.now)
+
+
+def summarize(facts: ReleaseFacts, record: CanaryRevision, key: str, account: Account) -> NoticeSummary:
+    return revision_notices.summarize(record, facts.canary, key, facts.severity, account, facts.now)
+
+
+def read_workload(canary: Canary, workloads: Mapping[str, Workload]) -> Workload | None:
+    """``workloads`` are the Deployments by name. A Rollout is its own workload."""
+    return canary.own_workload or workloads.get(canary.workload)
+
+
+def read_stable(canary: Canary, workloads: Mapping[str, Workload]) -> Workload | None:
+    return canary.own_stable_workload or workloads.get(canary.stable_workload)

@@ -1,0 +1,25 @@
+"""The controller takes no step, for another reason than Pullback or the new pods."""
+
+from collections.abc import Iterator
+
+from daemon.cluster.policy.standstill import Obstacle
+from daemon.oncall.accounts import standstills
+from daemon.oncall.status.policy.canary_health import HealthState
+from daemon.oncall.status.policy.causes.finding import Finding
+from daemon.oncall.status.policy.status_facts import StatusFacts
+
+
+def find_invalid_spec(facts: StatusFacts) -> Iterator[Finding]:
+    if account := standstills.describe_invalid_spec(facts.canary):
+        yield Finding(HealthState.BLOCKED, account)
+
+
+def find_standstill(facts: StatusFacts) -> Iterator[Finding]:
+    standstill = facts.standstill
+    if standstill is None or (facts.has_failed and facts.canary.is_under_analysis):
+        return
+    if standstill.obstacle is Obstacle.UNKNOWN and (facts.refusal is not None or facts.limit.obstacles):
+        return  # the cause is known after all, although no record has the answer of the gate
+    # A manual approval is a planned part of a release, like a pause step of a Rollout.
+    state = HealthState.PROGRESSING if standstill.obstacle is Obstacle.TEAM_GATE else HealthState.BLOCKED
+    yield Finding(state, standstills.describe(standstill, facts.canary, facts.stable), standstill.since)

@@ -1,0 +1,121 @@
+"""How a release goes on if no cause stops it."""
+
+from collections.abc import Iterator
+
+from daemon.cluster.policy.revert_targets import find_restored
+from daemon.model import protection as _protection
+from daemon.model.account import Account, Advice
+from daemon.model.decision import Reason
+from daemon.model.stable_update import count_earlier_pods
+from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.oncall.accounts import releases
+from daemon.oncall.accounts.words import sentence
+from daemon.oncall.status.policy import harm
+from daemon.oncall.status.policy.canary_health import NO_ANALYSIS, NOTHING
+from daemon.oncall.status.policy.causes.finding import tell
+from daemon.oncall.status.policy.causes.setup import read_expected_protection
+from daemon.oncall.status.policy.status_facts import StatusFacts
+from daemon.rollback.policy.messages import pullback_command, revert_command
+from daemon.traffic.controllers.kinds import controller_of
+
+_AWAIT_REVERT = Advice("Wait for the end of the revert. Until then, users can get the version that it replaces.")
+_KEEP_REVERT = Advice("Make sure that Git or the Helm values have this version too, or a fix.")
+_CONTINUES = Advice(f"{NOTHING} The analysis continues by itself.")
+_NOTHING = Advice(NOTHING)
+_UNREACHED = "Users first reach this version at its promotion, because their Service selects only the stable pods."
+
+
+def describe(facts: StatusFacts) -> Account:
+    """It has at least one step. Its story is empty if the release simply runs."""
+    if facts.is_switched_off:
+        return tell("The service is scaled to 0.", _NOTHING)
+    if facts.is_withdrawn:
+        return tell("The workload has the stable version again.", _NOTHING)
+    if facts.is_promoting:
+        step = _AWAIT_REVERT if is_revert(facts) else _NOTHING
+        return tell("The revision becomes the stable version.", step)
+    if facts.bake_ends_at is not None and count_earlier_pods(facts.canary, facts.stable):
+        why = f"{facts.canary.stable_workload} still has pods of the previous version."
+        return tell(why, Advice("Wait until they are replaced. Until then, users can get that version."))
+    if not facts.is_running:
+        return _describe_idle(facts)
+    account = _describe_analysis(facts)
+    if pending := next((stated for stated in facts.limit.obstacles if not stated.cause.traits.has_own_status), None):
+        why = account.why or sentence(pending.cause.traits.headline)
+        account = tell(why, Advice(f"Wait, because {pending.detail}. {releases.describe_outlook(facts.limit)}"))
+    canary = facts.canary
+    if canary.is_way_back and canary.analysis_skipped is None and not awaits_finish(facts):
+        condition = "To end the harm sooner" if harm.describe(facts) else "If stable harms users"
+        skip = Advice(f"{condition}, skip the remaining steps.", revert_command(canary, find_restored(canary)))
+        return tell(f"This release brings the last good version back. {account.why}".strip(), skip, *account.advice)
+    return account
+
+
+def list_assurances(facts: StatusFacts) -> Iterator[str]:
+    """Sentences about what watches the release."""
+    analysis, protection = facts.canary.analysis, read_expected_protection(facts)
+    if facts.is_running and analysis is not None and not analysis.has_failures:
+        yield sentence(analysis.text)
+    if protection is not None and protection.state is _protection.State.PROTECTED:
+        yield sentence(protection.headline)
+
+
+def awaits_finish(facts: StatusFacts) -> bool:
+    return not facts.canary.has_controller and is_same_weight(facts.weight or 0.0, FULL_PERCENT)
+
+
+def is_revert(facts: StatusFacts) -> bool:
+    """``promote --full`` skips the analysis too, but leaves no revert in the workload."""
+    return facts.canary.analysis_skipped is not None and (facts.workload is None or facts.workload.revert is not None)
+
+
+def _describe_idle(facts: StatusFacts) -> Account:
+    workload = facts.workload
+    if workload is not None and workload.is_reverting(facts.canary.revision):
+        return tell(f"A revert waits for the next pass of {facts.canary.controller}.", _AWAIT_REVERT)
+    is_reverted = facts.bake_ends_at is not None and workload is not None and workload.revert
+    return tell(_describe_bake(facts) or NO_ANALYSIS, _KEEP_REVERT if is_reverted else _NOTHING)
+
+
+def _describe_analysis(facts: StatusFacts) -> Account:
+    canary, controller = facts.canary, controller_of(facts.canary)
+    if is_revert(facts):
+        return tell("A revert deploys this version, without an analysis.", _AWAIT_REVERT)
+    if canary.analysis_skipped is not None:
+        return tell("A person has skipped the remaining steps.", Advice("Wait for the promotion."))
+    if awaits_finish(facts):
+        return tell("The canary has all requests.", releases.make_stable(canary.ref))
+    if controller.traits.uses_gates:
+        return _describe_next_gate(facts)
+    why = _UNREACHED if canary.has_unreached_pods else ""
+    if canary.paused_by_other_client or (canary.progress is not None and canary.progress.awaits_person):
+        step = f"{canary.controller} controls the next step, and waits for a person:"
+        return tell(why, Advice(step, controller.commands(canary).promote))
+    return tell(why, Advice(f"{canary.controller} controls the next step."))
+
+
+def _describe_next_gate(facts: StatusFacts) -> Account:
+    canary, refusal = facts.canary, facts.refusal
+    if canary.is_by_pipeline:
+        promote = pullback_command("promote", canary.ref, "--weight PERCENT")
+        if refusal is None:
+            return tell("No controller changes its weight.", Advice("Set the next weight.", promote))
+        return tell(releases.explain_gate(refusal.detail), Advice("Wait, then set the next weight.", promote))
+    if refusal is None:
+        return tell("", _CONTINUES)
+    detail = releases.explain_gate(refusal.detail)
+    if refusal.reason is Reason.SOAKING:
+        return tell(f"The canary is under observation. {detail}", _CONTINUES)
+    return tell(detail, Advice("The release waits until that changes."))
+
+
+def _describe_bake(facts: StatusFacts) -> str:
+    if facts.bake_ends_at is None:
+        return ""
+    end = f"{facts.bake_ends_at:%Y-%m-%d %H:%M:%SZ}"
+    if facts.last_verdict.memory.baselines and facts.canary.overrule is None:
+        bake = f"Pullback watches it until {end}."
+    else:
+        bake = f"Its bake lasts until {end}. Pullback does not compare its requests, so only an alert shows errors."
+    is_undo = facts.record is not None and facts.record.milestones.is_undo
+    return f"The {'restored' if is_undo else 'new'} version has all requests. {bake}"

@@ -1,0 +1,99 @@
+"""Decides whether people can trust what both dashboards and ``pullback status`` show (invariants 13 and 14). Pure.
+
+They can if the data is current, and a daemon guards the releases. Otherwise the ``Doubt`` is the headline, and nothing
+is called protected or healthy. Old data comes first, because it can also be the reason why no daemon is seen.
+"""
+
+import dataclasses
+import datetime
+import enum
+from typing import Any
+
+from daemon.model import protection
+from daemon.model.canary import Canary
+from daemon.model.data_gap import DataGap
+from daemon.oncall.accounts.rollbacks import set_to_zero
+from daemon.oncall.status.policy.canary_health import NEEDS_ATTENTION, NO_PROBLEM, CanaryHealth, HealthState
+from daemon.util.parsing.formats import describe_duration
+
+
+class DoubtKind(enum.StrEnum):
+    LOADING = "loading"
+    OUTDATED = "outdated"
+    NO_DAEMON = "no-daemon"
+    NO_LEADER = "no-leader"
+    """Only a replica can tell this from ``NO_DAEMON``."""
+    DAEMON_UNKNOWN = "daemon-unknown"
+
+
+_HEADLINES = {
+    DoubtKind.LOADING: "Pullback has not read the cluster yet",
+    DoubtKind.OUTDATED: "The data is not up to date",
+    DoubtKind.NO_DAEMON: "No daemon runs",
+    DoubtKind.NO_LEADER: "No replica of Pullback is the leader",
+    DoubtKind.DAEMON_UNKNOWN: "It is unknown whether a daemon runs",
+}
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Doubt:
+    """``detail`` has the cause, and what to do. ``since`` is None if it is unknown."""
+
+    kind: DoubtKind
+    detail: str
+    since: datetime.datetime | None = None
+
+    @property
+    def headline(self) -> str:
+        return _HEADLINES[self.kind]
+
+    def __str__(self) -> str:
+        return f"{self.headline}: {self.detail}"
+
+    def as_json(self) -> dict[str, Any]:
+        since = self.since.isoformat() if self.since is not None else None
+        return {"kind": self.kind.value, "headline": self.headline, "detail": self.detail, "since": since}
+
+
+NO_LEADER = Doubt(
+    DoubtKind.NO_LEADER, "alerts still cause rollbacks, but the detection and the notifications do not run"
+)
+
+
+def find_doubt(gap: DataGap | None, about_daemon: Doubt | None, now: datetime.datetime) -> Doubt | None:
+    if gap is None:
+        return about_daemon
+    if gap.age is None:
+        return Doubt(DoubtKind.OUTDATED if gap.has_failed else DoubtKind.LOADING, gap.problem)
+    return Doubt(DoubtKind.OUTDATED, gap.problem, now - datetime.timedelta(seconds=gap.age))
+
+
+def describe_stopped(namespace: str, since: datetime.datetime, now: datetime.datetime) -> Doubt:
+    age = describe_duration((now - since).total_seconds())
+    detail = f"no replica of Pullback has been active for {age}, so nothing is rolled back"
+    return Doubt(DoubtKind.NO_DAEMON, f"{detail}; see `kubectl -n {namespace} get pods`", since)
+
+
+def evaluate_protection(canary: Canary, now: datetime.datetime, doubt: Doubt | None) -> protection.ProtectionState:
+    """What is known to be missing stays missing in a doubt."""
+    found = protection.evaluate(canary, now, is_running=doubt is None or doubt.kind is not DoubtKind.NO_DAEMON)
+    if doubt is None or found.state is not protection.State.PROTECTED:
+        return found
+    return protection.ProtectionState(protection.State.UNKNOWN, doubt.headline[0].lower() + doubt.headline[1:])
+
+
+def withhold_assurance(canary: Canary, health: CanaryHealth, doubt: Doubt | None) -> CanaryHealth:
+    """Trouble is told as always. But nobody can promise that there is none, or that a release goes on by itself."""
+    is_abandoned = health.state is HealthState.ROLLING_BACK and "rollback" in dict(health.causes)
+    if is_abandoned and doubt is not None and doubt.kind is DoubtKind.NO_DAEMON:
+        step = set_to_zero(canary)
+        return dataclasses.replace(health, next_step=step.text, command=step.command)
+    if doubt is None or health.state in NEEDS_ATTENTION or health.command:
+        return health
+    unknown = "Problems can go unnoticed."
+    return dataclasses.replace(
+        health,
+        why=health.why.replace(NO_PROBLEM, unknown),
+        course=health.course.replace(NO_PROBLEM, unknown),
+        next_step=health.next_step if health.causes else f"{doubt.headline}. Correct that first.",
+    )

@@ -1,0 +1,126 @@
+"""Plans the writes that bring a canary within its limit, and those that follow the end of a restriction."""
+
+import dataclasses
+import datetime
+from collections.abc import Iterable, Mapping
+
+from daemon.model import annotations
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
+from daemon.model.cause import Cause
+from daemon.model.freeze import NEXT_RELEASE
+from daemon.model.limit import TrafficLimit
+from daemon.model.revision import CanaryRevision
+from daemon.model.rollback import Rollback
+from daemon.model.rollout_steps import Enforcement
+from daemon.model.weights import FULL_PERCENT
+from daemon.release.enforcement.policy.holds import NextHold, write_hold
+from daemon.traffic.controllers.kinds import controller_of
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class LimitPlan:
+    limit: TrafficLimit
+    enforcement: Enforcement
+    annotations: Mapping[str, str | None]
+
+    @property
+    def has_writes(self) -> bool:
+        return bool(self.annotations) or self.enforcement.changes_controller or self.enforcement.lower_to is not None
+
+    @property
+    def needs_live_read(self) -> bool:
+        """Whether it ends something, gives a weight back, or stores a weight as the permitted one (invariant 17)."""
+        if self.enforcement.lower_to == 0:
+            return False
+        ends = self.limit.blocker is None and self.enforcement.lower_to is None
+        stores_weight = not self.annotations.keys().isdisjoint({annotations.PAUSED_WEIGHT, annotations.ADVANCE_TO})
+        return (ends and self.has_writes) or stores_weight or None in self.annotations.values()
+
+
+def plan_limit(
+    canary: Canary, hold: NextHold, limit: TrafficLimit, weight: float | None, now: datetime.datetime
+) -> LimitPlan:
+    """``limit`` includes the next ``hold``. A rollback writes the routes and stops the controller itself."""
+    changes = write_hold(canary, hold)
+    if limit.find(Cause.ROLLBACK) is not None:
+        if not has_outlived_attempt(canary):
+            return LimitPlan(limit, Enforcement(canary.held_at), changes)
+        return LimitPlan(limit, Enforcement(), {**changes, annotations.HELD_AT: None})
+    enforcement = controller_of(canary).enforce(hold.apply_to(canary), limit, weight or 0.0, now)
+    if enforcement.held_at != canary.held_at:
+        changes[annotations.HELD_AT] = enforcement.held_at.dump() if enforcement.held_at is not None else None
+    if canary.freeze_passed == NEXT_RELEASE and _has_begun(canary):
+        changes[annotations.FREEZE_PASSED] = canary.release  # the release after it is frozen again
+    if not canary.has_controller and limit.kept_weight != canary.paused_weight:
+        changes[annotations.PAUSED_WEIGHT] = None if limit.kept_weight is None else f"{limit.kept_weight:g}"
+    return LimitPlan(limit, enforcement, changes)
+
+
+def _has_begun(canary: Canary) -> bool:
+    """While Flagger waits to begin a release, it names the previous one."""
+    return canary.is_under_analysis and canary.phase is not CanaryPhase.WAITING and not canary.is_given_up
+
+
+def has_outlived_attempt(canary: Canary) -> bool:
+    """Whether an aborted Rollout still notes its passed steps. A retry must run them again."""
+    return canary.phase is CanaryPhase.FAILED and canary.abort_requested and canary.held_at is not None
+
+
+def may_reach_canary(canary: Canary, limit: TrafficLimit, workload: Workload | None) -> bool:
+    """Whether a rule that Pullback has taken from the canary can return: only ready pods of this release answer it."""
+    if workload is None or not workload.can_serve or workload.earlier_pods or limit.keeps_opt_in_closed:
+        return False
+    if canary.pod_count is not None and workload.pending_rollout:
+        return False  # the canary's Service of a Rollout selects the previous pods until all new ones are ready
+    return not canary.has_controller or (canary.is_under_analysis and not canary.abort_requested)
+
+
+def holds_weight(limit: TrafficLimit) -> bool:
+    """Like a gate, a limit that keeps the present weight lets no rule return to a higher one."""
+    return limit.blocker is not None or limit.kept_weight is not None
+
+
+def owes_weights(canary: Canary, record: CanaryRevision, rollbacks: Iterable[Rollback]) -> bool:
+    """Whether the weights in the record are those of the present version, from after its ``rollbacks``."""
+    raised_at = max((step.since for step in record.weights if step.weight), default=record.created_at)
+    is_rolled_back = any(rollback.started_at > raised_at for rollback in rollbacks if not rollback.dry_run)
+    return record.revision == canary.revision and not is_rolled_back
+
+
+def list_deployed_full_weights(canary: Canary) -> list[str]:
+    """The rules to which the deployment of a fix has given 100%, while the rollback before it was still active."""
+    request = canary.advance_request
+    if request is None or (request.revision, request.weight) != (canary.revision, FULL_PERCENT):
+        return []
+    return [rule for rule, percent in request.rules if percent == FULL_PERCENT]
+
+
+def find_reopened(
+    canary: Canary, limit: TrafficLimit, workload: Workload | None, records: Iterable[CanaryRevision]
+) -> CanaryRevision | None:
+    """A record whose closed opt-in rules can lead to the canary again. After a finish, they wait for its end."""
+    closed = (record for record in records if not all(copy.is_weights for copy in record.closed_rules))
+    due = next((record for record in closed if record.finish is None), None)
+    return due if may_reach_canary(canary, limit, workload) else None
+
+
+def record_opening(record: CanaryRevision, now: datetime.datetime) -> CanaryRevision:
+    """The stage at 0% begins when the opt-in rules reach the canary."""
+    weights = record.weights
+    if len(weights) == 1 and not weights[0].weight:
+        weights = (dataclasses.replace(weights[0], since=now),)
+    lowered = tuple(copy for copy in record.closed_rules if copy.is_weights)
+    return dataclasses.replace(record, closed_rules=lowered, weights=weights)
+
+
+def describe_breach(canary: Canary, stored: TrafficLimit, *, is_taken_over: bool) -> str:
+    """What held a release that is promoted all the same. ``stored`` has the hold that the canary still has."""
+    if canary.has_controller:
+        was_stopped = canary.current_held_at is not None and canary.current_held_at.step is not None
+        is_breached = was_stopped and canary.phase in {*PRIMARY_CHANGING, CanaryPhase.SUCCEEDED}
+    else:
+        is_breached = is_taken_over and canary.is_held
+    held = next((stated for stated in stored.restrictions if stated.cause.traits.pages_if_promoted), None)
+    if held is None or not is_breached or canary.analysis_skipped is not None:
+        return ""
+    return f"The release was promoted although it was held: {held.detail}"

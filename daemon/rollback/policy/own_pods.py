@@ -1,0 +1,126 @@
+"""An alert is evidence about the pods that served the requests (invariants 4 and 15)."""
+
+import datetime
+import math
+
+from daemon.cluster.correlation import drain_time as _drain_time
+from daemon.cluster.correlation import versions
+from daemon.model.alert import SILENCED, Alert
+from daemon.model.canary import CanaryPhase
+from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
+from daemon.model.snapshot_parts import AlertEvidence
+from daemon.rollback.policy import preconditions, succession
+from daemon.util.parsing import formats
+
+_RESOLVE_SECONDS = 120.0
+"""From the end of the errors in the window until Alertmanager knows it: one scrape and one evaluation, at most a minute
+each."""
+LATE_ALERT = datetime.timedelta(seconds=_drain_time.LATE_SECONDS)
+
+
+def check_way_back(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:
+    """Only evidence about its own pods stops a return to the last good version."""
+    canary = snapshot.canary
+    if canary is None or not canary.is_way_back:
+        return None
+    if _concerns_canary_pods(snapshot, evidence) and preconditions.check_alert_start(snapshot, alert) is None:
+        return None
+    return Decision(
+        Verdict.IGNORE, Reason.REVERT_IN_PROGRESS,
+        f"{canary.ref} returns to its last good version, and {alert.name} is no evidence about its pods",
+    )  # fmt: skip
+
+
+def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
+    """The errors of a rolled-back revision can raise a further alert after its fix is deployed.
+
+    That alert is about the fix only if it names a version or the revision, or if it began after the first request of
+    the fix and after the window that its rule states.
+    """
+    canary, since = snapshot.canary, snapshot.traffic.started_at
+    if canary is None or canary.phase is CanaryPhase.FAILED or versions.names_version(alert):
+        return None
+    if canary.revision and canary.revision in alert.labels.values():
+        return None  # the hash of the pods of a Rollout
+    is_known = any((one.fingerprint, one.starts_at) == alert.key for one in canary.alert_pauses)
+    is_waiting = canary.is_under_analysis and snapshot.receives_no_traffic
+    window = datetime.timedelta(seconds=_drain_time.read_stated(alert))
+    if alert.starts_at < since if since is not None else is_waiting or is_known:
+        window, why = max(window, LATE_ALERT), f"and before revision {canary.revision} had any request"
+    else:
+        why = "whose errors were still in the window of the rule"
+    if snapshot.request is not None and snapshot.request.revision == canary.revision:
+        return None  # its own rollback has ended its traffic
+    for record in snapshot.records:
+        zeroed_at = record.timeline.zeroed_at
+        is_earlier = succession.is_for_other_release(record, canary)
+        if is_earlier and zeroed_at and not record.dry_run and zeroed_at < alert.starts_at < zeroed_at + window:
+            return Decision(
+                Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
+                f"firing since {alert.starts_at.isoformat()}, shortly after Rollback {record.name}, {why}",
+            )  # fmt: skip
+    return None
+
+
+def check_doubt(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:
+    """An alert that names no canary can be another team's, or about a canary whose errors are still in its window."""
+    canary, other = snapshot.canary, evidence.other_rollback
+    if canary is None or (snapshot.request and snapshot.request.revision == canary.revision):
+        return None
+    if evidence.other_owner:
+        return Decision(Verdict.IGNORE, Reason.AMBIGUOUS, f"it can be another team's: it has {evidence.other_owner}")
+    if other is None:
+        return None
+    window = _drain_time.estimate(alert)
+    if not math.isfinite(window) and alert.starts_at > other.zeroed_at:
+        window = LATE_ALERT.total_seconds()  # so it has begun while no other canary had requests
+    since = max(other.zeroed_at, snapshot.traffic.started_at or other.zeroed_at)
+    has_drained = (snapshot.now - since).total_seconds() > window + alert.keep_firing_for + _RESOLVE_SECONDS
+    if has_drained and not snapshot.receives_no_traffic:
+        return None
+    return Decision(
+        Verdict.IGNORE, Reason.AMBIGUOUS,
+        f"it can be about {other.canary}, which had requests until its rollback at {other.zeroed_at:%H:%M:%SZ}",
+    )  # fmt: skip
+
+
+def check_earlier_harm(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
+    """In a bake, an alert without a version can be about the harm that this release answers. It is only noted."""
+    if snapshot.promotion.has_earlier_incident and not versions.names_version(alert):
+        return Decision(Verdict.IGNORE, Reason.ALREADY_HANDLED, "the harm after the last rollback has an open incident")
+    if (due_at := find_due_time(snapshot, alert)) is None:
+        return None
+    return Decision(
+        Verdict.IGNORE,
+        Reason.ALREADY_HANDLED,
+        f"the requests have recovered, but the window of {alert.name} still has the errors from before this version; "
+        f"it pages if it still fires at {due_at:%H:%M:%SZ}",
+    )
+
+
+def find_due_time(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime | None:
+    """When the errors from before a repair no longer explain the alert. None if they cannot have raised it."""
+    promotion = snapshot.promotion
+    if promotion.at is None or not promotion.has_helped or versions.names_version(alert):
+        return None
+    window = _drain_time.estimate(alert)
+    seconds = window if math.isfinite(window) else LATE_ALERT.total_seconds()
+    due_at = formats.add_seconds(promotion.at, seconds + alert.keep_firing_for + _RESOLVE_SECONDS)
+    return due_at if alert.starts_at < due_at else None
+
+
+def has_outlasted_earlier_pods(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> bool:
+    """Whether an alert about the canary pods still fires, although its window has only requests of this revision."""
+    canary, since = snapshot.canary, snapshot.traffic.started_at
+    if canary is None or since is None or not evidence.is_current or not _concerns_canary_pods(snapshot, evidence):
+        return False
+    if alert.suppression == SILENCED:
+        return False  # it can fire for stable until the fix is promoted, and a person knows of it
+    if any(one.revision == canary.revision and one.is_finished for one in snapshot.records):
+        return False  # a person can have released this revision in spite of the alert
+    drain_time = _drain_time.estimate(alert) + alert.keep_firing_for
+    return (snapshot.now - since).total_seconds() > drain_time + _RESOLVE_SECONDS
+
+
+def _concerns_canary_pods(snapshot: CanarySnapshot, evidence: AlertEvidence) -> bool:
+    return evidence.names_pods or (evidence.names_canary and not snapshot.receives_no_traffic)

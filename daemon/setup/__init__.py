@@ -1,0 +1,1 @@
+"""Connects a service to Pullback, and finds what would prevent a rollback."""

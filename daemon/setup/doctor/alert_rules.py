@@ -1,0 +1,441 @@
+"""Reads alert rules from rule files, PrometheusRule objects and the API of Prometheus, and examines them.
+
+A rule must name the canary, must not use up the time budget, and must agree with the metrics of the Canary.
+"""
+
+import dataclasses
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from daemon.cluster.correlation import roles
+from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction, DefaultMode
+from daemon.monitoring.promql import analysis as promql_analysis
+from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql.analysis import Labels
+from daemon.monitoring.promql.syntax import Expression, PromqlError, Selector
+from daemon.monitoring.request_metrics import unanswered
+from daemon.setup.doctor.canaries import FlaggerCanary
+from daemon.setup.doctor.documents import Document, Path
+from daemon.setup.doctor.examination import DoctorContext, Finding, fail, ok, warn
+from daemon.util.parsing.formats import duration_or_default, format_duration
+from daemon.util.parsing.lenient import at, list_mappings, mapping, sequence
+
+RULE_KINDS = ("PrometheusRule", "VMRule")
+_REQUEST_METRIC = re.compile(r"request|http|grpc|istio|_rq_|response|calls")
+
+_LABEL_REFERENCE = re.compile(r"\$labels\.([a-zA-Z_][a-zA-Z0-9_]*)")
+_LABEL_TEMPLATE = re.compile(r"\{\{-?\s*\$labels\.([a-zA-Z_]\w*)")
+_PERCENT_TEMPLATE = re.compile(r"\{\{(?P<value>[^}]*\$value[^}]*)\}\}\s*(?:%|percent\b)")
+_PLAIN_PATTERN = re.compile(r"[\w.-]+")
+_UNKNOWN_VERSIONS = frozenset({"", "unknown", "latest", *roles.WORDS})
+"""A role, such as ``canary``, stays the same in the next release."""
+_OF_VMALERT = "datasourceType"
+"""Only vmalert shows this field of a rule."""
+_MAX_THRESHOLD_RATIO = 2.0
+"""Between the thresholds of an alert and of a Canary for the same measurement."""
+
+
+# -- reading
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class AlertingRule:
+    document: Document
+    path: Path
+    name: str
+    query: str
+    expression: Expression | None
+    """None if it is not valid PromQL. Then ``problem`` is set."""
+    problem: str
+    interval: float | None
+    """Evaluation interval of the group in seconds. None: the global interval of Prometheus."""
+    hold: float
+    """``for``, in seconds."""
+    labels: Mapping[str, str]
+    annotations: Mapping[str, str]
+    result_labels: Labels
+    """Labels of the expression's result."""
+    is_of_vmalert: bool = False
+
+    def locate(self, *field: str | int) -> str:
+        return self.document.locate(*self.path, *field)
+
+    @property
+    def group(self) -> str:
+        return _locate_group(self.document, self.path)
+
+    @property
+    def fixed_labels(self) -> dict[str, str]:
+        """Labels whose values do not depend on the expression."""
+        fixed = {name: text for name, text in self.labels.items() if "{{" not in text}
+        return {**fixed, "alertname": self.name}
+
+    @property
+    def selected_values(self) -> dict[str, str]:
+        """The label values that all selectors of the expression require."""
+        return {} if self.expression is None else promql_analysis.find_selected_values(self.expression)
+
+    def find_selectors(self, recordings: promql_analysis.Recordings) -> list[Selector]:
+        return [] if self.expression is None else promql_analysis.find_selectors(self.expression, recordings)
+
+    def has_label(self, name: str) -> bool:
+        """Whether the alert has this label with a value."""
+        text = self.labels.get(name)
+        if text is None:
+            return self.result_labels.has(name)
+        references = _LABEL_REFERENCE.findall(text)
+        return any(map(self.result_labels.has, references)) if references else bool(text)
+
+    def has_variable_label(self, name: str) -> bool:
+        """Whether the value comes from the expression, so that it can distinguish canaries."""
+        text = self.labels.get(name)
+        return self.has_label(name) and (text is None or "{{" in text)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Rules:
+    alerts: tuple[AlertingRule, ...]
+    recordings: Mapping[str, Expression]
+    recording_groups: Mapping[str, tuple[str, float | None]] = dataclasses.field(default_factory=dict)
+    """Group and interval of each recorded series. See ``AlertingRule.interval``."""
+
+
+def read_rules(documents: Sequence[Document]) -> Rules:
+    """Recording rules first, because alerting rules use their labels."""
+    raw_rules = [one for document in documents for one in _iterate_rules(document)]
+    recordings: dict[str, Expression] = {}
+    recorded_labels: dict[str, Labels] = {}
+    groups: dict[str, tuple[str, float | None]] = {}
+    for document, path, interval, body in raw_rules:
+        if "record" not in body:
+            continue
+        expression, _ = _parse_expression(body.get("expr"))
+        if expression is not None:
+            name = str(body["record"])
+            labels = promql_analysis.find_labels(expression, recorded_labels).add(_to_texts(body.get("labels")))
+            # Several rules can record the same series with different labels.
+            known = recorded_labels.get(name)
+            recorded_labels[name] = labels if known is None else known.intersect(labels)
+            recordings.setdefault(name, expression)
+            groups.setdefault(name, (_locate_group(document, path), interval))
+    alerts = [_read_alerting_rule(*one, recorded_labels) for one in raw_rules if "alert" in one[3]]
+    return Rules(tuple(alerts), recordings, groups)
+
+
+def _locate_group(document: Document, path: Path) -> str:
+    return document.locate(*path[:-2])
+
+
+def _iterate_rules(document: Document) -> Iterator[tuple[Document, Path, float | None, Mapping[str, Any]]]:
+    """Document, path, interval of the group, and body of each rule."""
+    prefix = ("spec",) if document.kind in RULE_KINDS else ()
+    for group_index, group in list_mappings(mapping(at(document.data, *prefix)), "groups"):
+        interval = duration_or_default(group["interval"], 60.0) if group.get("interval") else None
+        for index, rule in list_mappings(group, "rules"):
+            labels = _to_texts(group.get("labels")) | _to_texts(rule.get("labels"))
+            yield document, (*prefix, "groups", group_index, "rules", index), interval, {**rule, "labels": labels}
+
+
+def _read_alerting_rule(
+    document: Document,
+    path: Path,
+    interval: float | None,
+    body: Mapping[str, Any],
+    recorded_labels: Mapping[str, Labels],
+) -> AlertingRule:
+    expression, problem = _parse_expression(body.get("expr"))
+    labels = promql_analysis.ALL_LABELS
+    if expression is not None:
+        labels = promql_analysis.find_labels(expression, recorded_labels)
+    return AlertingRule(
+        document=document,
+        path=path,
+        name=str(body["alert"]),
+        query=str(body.get("expr")),
+        expression=expression,
+        problem=problem,
+        interval=interval,
+        hold=duration_or_default(body.get("for"), 0.0),
+        labels=_to_texts(body.get("labels")),
+        annotations=_to_texts(body.get("annotations")),
+        result_labels=labels,
+        is_of_vmalert=document.kind == "VMRule" or _OF_VMALERT in body,
+    )
+
+
+def _parse_expression(text: Any) -> tuple[Expression | None, str]:
+    try:
+        return promql_syntax.parse(str(text)), ""
+    except PromqlError as error:
+        return None, str(error)
+
+
+def _to_texts(values: Any) -> dict[str, str]:
+    return {str(name): str(value) for name, value in mapping(values).items()}
+
+
+# -- rules
+
+
+def examine_rules(
+    rules: Rules, context: DoctorContext, scrape_interval: float | None, effects: Sequence[Finding]
+) -> list[Finding]:
+    """Examines the rules for which Pullback does something. ``scrape_interval`` is None if it is unknown.
+
+    ``effects`` say what the rules would stop. A problem among them replaces what the names of the labels suggest.
+    """
+    findings = [one for one in effects if not one.is_problem]
+    ineffective = {one.where: one for one in effects if one.is_problem}
+    for rule in rules.alerts:
+        action = context.find_action(rule.fixed_labels)
+        if action in {None, AlertAction.IGNORE} or rule.name == context.watchdog:
+            continue
+        if rule.expression is None:
+            findings.append(warn("rules/invalid-expression", rule.locate("expr"), f"{rule.name}: {rule.problem}",
+                                 "valid PromQL", "promtool check rules FILE"))  # fmt: skip
+            continue
+        effect = ineffective.get(rule.locate())
+        problems = [
+            *([effect] if effect else _examine_correlation(rule, context)),
+            *_examine_version(rule, rule.expression, rules, context),
+            *_examine_annotations(rule, rule.expression, rules),
+            *_examine_window(rule, rule.expression, rules, scrape_interval),
+        ]  # fmt: skip
+        if action is AlertAction.ROLLBACK:
+            problems += _examine_duration(rule, rule.expression, rules, context)
+        findings += problems or [ok("rules/alert", rule.locate(), f"{rule.name} names the canary; action: {action}")]
+    return findings
+
+
+def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator[Finding]:
+    names = context.labels
+    is_auto = context.fallback is DefaultMode.AUTO
+    selectors = rule.find_selectors({}) if is_auto else []
+    selected = {one.label for selector in selectors for one in selector.matchers if one.operator == "="}
+
+    def has(*labels: str) -> bool:
+        return any(rule.has_label(one) or one in selected for name in labels for one in (name, f"exported_{name}"))
+
+    has_namespace = has(*names.namespace)
+    has_workload = has(*names.canary, *names.workload, *names.application, *names.pod, *names.route)
+    if (has_workload and has_namespace) or has(*names.version, *names.host):
+        return
+    missing = "a namespace" if has_workload else "the canary"
+    needs_namespace = any(map(rule.has_label, (*names.canary, *names.workload)))
+    if is_auto and rule.name.startswith(CANARY_ALERT_PREFIX) and not needs_namespace:
+        yield warn(
+            "rules/no-correlation", rule.locate("expr"), f"{rule.name} does not name "
+            f"{missing}, so it has an effect only while it fits exactly one active canary",
+            "a canary or workload with its namespace, a version, or a host",
+            "aggregate by namespace, workload and version, with the label names of your metrics",
+        )  # fmt: skip
+        return
+    if has_namespace and context.fallback is DefaultMode.SINGLE_ACTIVE:
+        return
+    labels = {*rule.labels, *rule.result_labels.exact_names}
+    yield fail(
+        "rules/no-correlation", rule.locate("expr"), f"{rule.name} has the labels "
+        f"{', '.join(['alertname', *sorted(labels)])}. They do not name {missing}, so Pullback rolls nothing back",
+        "a canary or workload with its namespace, a version, or a host",
+        "aggregate by namespace, workload and version, with the label names of your metrics: "
+        "sum by (destination_workload_namespace, destination_workload, destination_version) (…)",
+    )  # fmt: skip
+
+
+def _examine_version(
+    rule: AlertingRule, expression: Expression, rules: Rules, context: DoctorContext
+) -> Iterator[Finding]:
+    names = context.labels.version
+    fixed = {
+        f'{one.label}="{one.value}"'
+        for selector in promql_analysis.find_selectors(expression, rules.recordings)
+        for one in selector.matchers
+        if one.label in names and one.value not in _UNKNOWN_VERSIONS
+        and (one.operator == "=" or (one.operator == "=~" and _PLAIN_PATTERN.fullmatch(one.value)))
+    }  # fmt: skip
+    fixed |= {f'{name}="{text}"' for name, text in rule.labels.items()
+              if name in names and text not in _UNKNOWN_VERSIONS and "{{" not in text}  # fmt: skip
+    if fixed:
+        yield fail(
+            "rules/fixed-version", rule.locate("expr"), f"{rule.name} measures {', '.join(sorted(fixed))} only: it "
+            "misses the next version, whose alert would also be the same one for Alertmanager",
+            "no version in the rule", "aggregate by the version instead of selecting one",
+        )  # fmt: skip
+
+
+def _examine_annotations(rule: AlertingRule, expression: Expression, rules: Rules) -> Iterator[Finding]:
+    scale = promql_analysis.find_scale(expression, rules.recordings)
+    for name, text in rule.annotations.items():
+        where = rule.locate("annotations", name)
+        percent = next((one for one in _PERCENT_TEMPLATE.finditer(text) if "humanizePercentage" not in one["value"]
+                        and "100" not in one["value"]), None)  # fmt: skip
+        if percent is not None and scale == 1.0:
+            yield fail(
+                "rules/ratio-as-percent", where, f"{rule.name} prints {percent[0]}, but its value is a ratio: an error "
+                "rate of 5% shows as 0.05%", "a percentage", "{{ $value | humanizePercentage }}",
+            )  # fmt: skip
+        if "humanizePercentage" in text and "$value" in text and scale is not None and scale > 1.0:
+            yield fail(
+                "rules/percent-as-ratio", where, f"{rule.name} multiplies its value by {scale:g}, and "
+                "humanizePercentage does it again: an error rate of 5% shows as 500%", "a ratio",
+                "remove `* 100` from the expression",
+            )  # fmt: skip
+        missing = sorted({one for one in _LABEL_TEMPLATE.findall(text) if not rule.has_label(one)})
+        if missing:
+            yield warn(
+                "rules/missing-label", where, f"{rule.name} prints {', '.join(f'$labels.{one}' for one in missing)}, "
+                "but the alert does not have it", "labels of the expression's result",
+                f"add {', '.join(missing)} to the aggregation, or remove it from the text",
+            )  # fmt: skip
+
+
+def _examine_window(
+    rule: AlertingRule, expression: Expression, rules: Rules, scrape_interval: float | None
+) -> Iterator[Finding]:
+    window = min(promql_analysis.find_windows(expression, rules.recordings), default=None)
+    if scrape_interval and window is not None and window < 2 * scrape_interval:
+        yield fail(
+            "rules/short-window",
+            rule.locate("expr"),
+            f"{rule.name}: the window of {format_duration(window)} has "
+            f"fewer than two samples, at a scrape interval of {format_duration(scrape_interval)}. rate() then returns "
+            "nothing",
+            "four samples in each window",
+            f"a window of {format_duration(4 * scrape_interval)}, or scrapes every {format_duration(window / 4)}",
+        )
+
+
+def measures_requests(rule: AlertingRule, rules: Rules) -> bool:
+    return any(_REQUEST_METRIC.search(selector.metric) for selector in rule.find_selectors(rules.recordings))
+
+
+def _examine_duration(
+    rule: AlertingRule, expression: Expression, rules: Rules, context: DoctorContext
+) -> Iterator[Finding]:
+    """The time that the rule itself adds, at an error rate of 5% or at its threshold, if that is higher."""
+    condition = promql_analysis.find_error_condition(expression, rules.recordings, 0.05)
+    window = max(promql_analysis.find_windows(expression, rules.recordings), default=0.0)
+    filling = 0.0
+    if condition is not None:
+        threshold, window = condition.threshold, condition.window
+        filling = window * min(1.0, threshold / 0.05 if threshold < 0.05 else threshold)
+    total = rule.hold + filling
+    waits_for_bursts = unanswered.LABELS.items() <= rule.fixed_labels.items()
+    if total <= context.budget or waits_for_bursts:
+        return
+    if condition is None and not measures_requests(rule, rules):
+        # The budget is for failed requests. A rule about pods can have its reasons to wait.
+        yield warn(
+            "rules/over-budget", rule.locate("for"), f"{rule.name} fires {format_duration(rule.hold)} after its "
+            "condition is first true, and the canary keeps its traffic until then",
+            f"0% within {format_duration(context.budget)}", "a shorter `for`, if this trouble harms users",
+        )  # fmt: skip
+    else:
+        yield fail(
+            "rules/over-budget", rule.locate("for"), f"{rule.name} fires {format_duration(round(total, 1))} after the "
+            f"first failed request, without scrapes and evaluations: `for` is {format_duration(rule.hold)}, and the "
+            f"window of {format_duration(window)} reaches the threshold after {format_duration(round(filling, 1))}",
+            f"0% within {format_duration(context.budget)}",
+            "no `for`, and a window of 1m. To ignore short spikes, require a minimum number of requests and errors",
+        )  # fmt: skip
+
+
+# -- thresholds
+
+
+def find_error_thresholds(rules: Rules, context: DoctorContext) -> list[tuple[float, AlertingRule]]:
+    """The rules that roll back at an error rate, with that rate."""
+    return [
+        (threshold, rule)
+        for rule in rules.alerts
+        if rule.expression is not None
+        and context.find_action(rule.fixed_labels) is AlertAction.ROLLBACK
+        and (threshold := promql_analysis.find_error_threshold(rule.expression, rules.recordings)) is not None
+    ]
+
+
+def examine_thresholds(rules: Rules, canaries: Sequence[FlaggerCanary], context: DoctorContext) -> list[Finding]:
+    """Compares the thresholds of rollback alerts with those of the Canaries' metrics."""
+    error_rules = dict(find_error_thresholds(rules, context))
+    relative_latency_rule = next(
+        (rule for rule in rules.alerts if rule.expression is not None
+         and promql_analysis.is_quantile(rule.expression, rules.recordings)
+         and promql_analysis.compares_measurements(rule.expression)),
+        None,
+    )  # fmt: skip
+    findings: list[Finding] = []
+    for canary in canaries:
+        for index, metric in enumerate(canary.metrics):
+            where = canary.locate("metrics", index, "thresholdRange")
+            name = str(metric.get("name") or f"metrics[{index}]")
+            if error_rules:
+                findings += _compare_error_thresholds(where, name, metric, error_rules)
+            if relative_latency_rule is not None and _measures_latency(metric):
+                findings.append(warn(
+                    "thresholds/latency", where, f"{name} has an absolute limit, but {relative_latency_rule.name} "
+                    "compares the canary with the stable version", "the same criterion in both",
+                    "compare with the stable version in both, because latency also depends on the load",
+                ))  # fmt: skip
+    return findings
+
+
+def _compare_error_thresholds(
+    where: str, name: str, metric: Mapping[str, Any], error_rules: Mapping[float, AlertingRule]
+) -> Iterator[Finding]:
+    allowed = _find_allowed_error_rate(metric)
+    if allowed is None:
+        return
+    strictest = min(error_rules)
+    low, high = sorted((allowed, strictest))
+    if high > 0 and (low == 0 or high / low > _MAX_THRESHOLD_RATIO):
+        yield warn(
+            "thresholds/errors", where, f"{name} allows an error rate of {allowed:.2%}, but "
+            f"{error_rules[strictest].name} rolls back at {strictest:.2%}", "similar thresholds for the same "
+            "measurement",
+            "use the threshold of the alert, or at least half of it",
+        )  # fmt: skip
+
+
+def _find_allowed_error_rate(metric: Mapping[str, Any]) -> float | None:
+    """The error rate (0 to 1) that a metric of a Canary allows. None if it measures something else."""
+    limits = mapping(metric.get("thresholdRange"))
+    minimum, maximum = limits.get("min"), limits.get("max")
+    scale: float | None = 100.0 if metric.get("name") == "request-success-rate" else None
+    if query := metric.get("query"):
+        try:
+            scale = promql_analysis.find_scale(promql_syntax.parse(str(query)), {})
+        except PromqlError:
+            scale = None
+    if scale is None:
+        return None
+    if isinstance(minimum, int | float):
+        return round(1 - minimum / scale, 12)
+    return maximum / scale if isinstance(maximum, int | float) else None
+
+
+def _measures_latency(metric: Mapping[str, Any]) -> bool:
+    if metric.get("name") == "request-duration":
+        return True
+    try:
+        return promql_analysis.is_quantile(promql_syntax.parse(str(metric.get("query") or "0")), {})
+    except PromqlError:
+        return False
+
+
+def to_rule_file(answer: Mapping[str, Any]) -> dict[str, Any]:
+    """Converts the answer of Prometheus' ``/api/v1/rules``."""
+    return {"groups": [
+        {"name": group.get("name"), "interval": group.get("interval"),
+         "rules": list(map(_to_rule, sequence(group.get("rules"))))}
+        for _, group in list_mappings(mapping(answer.get("data")), "groups")
+    ]}  # fmt: skip
+
+
+def _to_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
+    common = {"expr": rule.get("query"), "labels": mapping(rule.get("labels"))}
+    if rule.get("type") == "recording":
+        return {"record": rule.get("name"), **common}
+    annotations = mapping(rule.get("annotations"))
+    common |= {_OF_VMALERT: rule[_OF_VMALERT]} if _OF_VMALERT in rule else {}
+    return {"alert": rule.get("name"), "for": rule.get("duration"), "annotations": annotations, **common}

@@ -1,0 +1,67 @@
+"""Reports the protection of each canary, as the daemon has checked it."""
+
+import dataclasses
+import datetime
+from collections.abc import Iterable, Iterator, Sequence
+
+from daemon.cluster.store import Store
+from daemon.model import protection
+from daemon.model.canary import Canary
+from daemon.model.webhook_silence import find_silence
+from daemon.oncall.accounts import failed_builds
+from daemon.settings import Settings
+from daemon.setup.doctor.examination import Finding, FindingSeverity, fail, not_checked, ok, warn
+from daemon.util.parsing.text import abridge
+
+
+def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: bool) -> Iterator[Finding]:
+    others = []
+    for canary in sorted((one for one in canaries if not one.is_drill), key=lambda one: one.ref):
+        found, where = protection.evaluate(canary, now, is_running=is_running), f"cluster {canary.ref}"
+        for why, step in failed_builds.list_causes(canary):
+            yield warn("protection/failed-build", where, why, "that a rollback takes the build from users", step.text)
+        if found.signals:
+            yield ok("protection/protected", where, _describe(found))
+        elif not protection.is_expected(canary):
+            others.append(canary.ref)
+        elif found.state is protection.State.UNKNOWN:
+            yield warn("protection/unknown", where, found.detail, "a working signal", found.fix)
+        else:
+            yield fail("protection/missing", where, found.detail, "a working signal", found.fix)
+    if others:
+        reason = f"Pullback has no evidence about {abridge(others, 1)}"
+        yield not_checked("protection/not-checked", "cluster", reason, f"pullback protect {others[0]}")
+
+
+def _describe(found: protection.ProtectionState) -> str:
+    if found.coverage is None:
+        return found.headline
+    remedy = f"; to see more, {found.coverage.remedy}" if found.coverage.remedy else ""
+    limits = f". {' '.join(found.limits)}" if found.limits else ""
+    return f"{found.state} by {' and '.join(found.signals)}. {found.coverage.describe()}{remedy}{limits}"
+
+
+def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:
+    """Without any channel for people, it concerns only canaries whose protection somebody expects."""
+    has_channels = any(one.get("kind") != "kubernetes-events" for one in settings.notices.channels.values())
+    canaries = (one for one in store.canaries() if not one.is_drill and (has_channels or protection.is_expected(one)))
+    if silent := sorted(one.ref for one in canaries if not settings.recipients(one, store.workload(one))):
+        observed = f"nobody would be notified of a rollback of {abridge(silent, 3)}"
+        yield warn("channels/nobody", "notices.channels", observed, "", "add a channel that selects each canary")
+
+
+def examine_webhook_calls(store: Store, now: datetime.datetime) -> Iterator[Finding]:
+    for canary in store.canaries():
+        workloads = store.workloads(canary.workload_namespace)
+        if found := find_silence(canary, workloads, store.revisions(canary.ref), now):
+            yield fail("hooks/unreached", f"cluster {canary.ref}", found.problem, "a call per interval", found.remedy)
+
+
+def relax_budget(findings: Sequence[Finding]) -> list[Finding]:
+    """Slow alerts are no failure if each canary that should be protected is."""
+    states = {one.id for one in findings if one.id.startswith("protection/")}
+    return [
+        dataclasses.replace(one, severity=FindingSeverity.WARN)
+        if one.id == "budget/over" and states - {"protection/not-checked"} == {"protection/protected"} else one
+        for one in findings
+    ]  # fmt: skip

@@ -1,0 +1,74 @@
+"""The route of the test canary, for each kind that a cluster can have. No request can reach it."""
+
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple
+
+from daemon.traffic.routing.kinds import ROUTE_KINDS
+
+NAME, WEIGHT = "pullback-drill", 50
+STABLE, CANARY = f"{NAME}-primary", f"{NAME}-canary"
+_WEIGHTS = {STABLE: 100 - WEIGHT, CANARY: WEIGHT}
+_NGINX = "nginx.ingress.kubernetes.io/canary"
+
+Json = dict[str, Any]
+
+
+class DrillRoute(NamedTuple):
+    """``build_spec`` gets a host name. ``read_weight`` gets the object, and returns the canary's percentage."""
+
+    flagger_provider: str
+    build_spec: Callable[[str], Json]
+    read_weight: Callable[[Json], float]
+    annotations: Mapping[str, str] = {}
+
+
+def _build_backends() -> list[Json]:
+    return [{"name": name, "port": 80, "weight": weight} for name, weight in _WEIGHTS.items()]
+
+
+def _read_backends(backends: list[Json], default: int = 1) -> float:
+    return float(sum(one.get("weight", default) for one in backends if one["name"] == CANARY))
+
+
+def _build_istio(host: str) -> Json:
+    route = [{"destination": {"host": name}, "weight": weight} for name, weight in _WEIGHTS.items()]
+    return {"hosts": [host], "exportTo": ["."], "http": [{"route": route}]}
+
+
+def _read_istio(document: Json) -> float:
+    route = document["spec"]["http"][0]["route"]
+    return float(sum(one.get("weight", 100) for one in route if one["destination"]["host"] == CANARY))
+
+
+def _build_ingress(host: str) -> Json:
+    """No controller has this class, so none creates a load balancer for it."""
+    path = {"path": "/", "pathType": "Prefix", "backend": {"service": {"name": CANARY, "port": {"number": 80}}}}
+    return {"ingressClassName": NAME, "rules": [{"host": host, "http": {"paths": [path]}}]}
+
+
+KINDS = {
+    "VirtualService": DrillRoute("istio", _build_istio, _read_istio),
+    "HTTPRoute": DrillRoute(
+        "gatewayapi:v1",
+        lambda host: {"hostnames": [host], "rules": [{"backendRefs": _build_backends()}]},
+        lambda document: _read_backends(document["spec"]["rules"][0]["backendRefs"]),
+    ),
+    "TraefikService": DrillRoute(
+        "traefik",
+        lambda _: {"weighted": {"services": _build_backends()}},
+        lambda document: _read_backends(document["spec"]["weighted"]["services"]),
+    ),
+    "HTTPProxy": DrillRoute(
+        "contour",
+        lambda _: {"routes": [{"services": _build_backends()}]},
+        lambda document: _read_backends(document["spec"]["routes"][0]["services"], default=0),
+    ),
+    "Ingress": DrillRoute(
+        "nginx",
+        _build_ingress,
+        lambda document: float(document["metadata"]["annotations"].get(f"{_NGINX}-weight", 0)),
+        {_NGINX: "true", f"{_NGINX}-weight": str(WEIGHT)},
+    ),
+}
+RESOURCES = tuple(resource for kind in KINDS for resource in ROUTE_KINDS[kind].resources)
+"""In the order of preference, which the chart's Role for drills repeats."""

@@ -1,0 +1,267 @@
+"""Finds Prometheus and Alertmanager, and calls them from the user's computer."""
+
+import copy
+import functools
+import ipaddress
+import json
+import re
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Collection, Mapping, Sequence
+from typing import Any
+
+import aiohttp
+import yarl
+
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.port_forward import PodPort, find_pods_at, name_pod
+from daemon.kubernetes.status_fields import read_mapping, read_text
+from daemon.kubernetes.transport.connection import ApiConnection
+from daemon.monitoring.access import ANONYMOUS, Access
+from daemon.monitoring.prometheus.api import describe_missing_data
+from daemon.monitoring.request_metrics import page_lines
+from daemon.monitoring.request_metrics.description import select_cluster
+from daemon.monitoring.request_metrics.spellings import Series
+from daemon.setup.protect.changes import MissingError
+from daemon.util import errors
+from daemon.util.http import http_responses
+from daemon.util.parsing import strict_yaml
+from daemon.util.parsing.lenient import at, mapping, sequence
+
+_PROGRAMS = {
+    "prometheus": ({"prometheus": {9090}}, {"thanos-query": {9090, 10902}, "vmsingle": {8428, 8429}}),
+    "alertmanager": ({"alertmanager": {9093}},),
+}
+"""Parts of the names of Services, with their ports. A later group counts only if the earlier ones have none."""
+OPENSHIFT_NAMESPACE = "openshift-monitoring"
+_OPENSHIFT = {"prometheus": ("thanos-querier", 9091), "alertmanager": ("alertmanager-main", 9094)}
+"""Its other Services name ports on which the programs accept only local connections."""
+_NAME_LABELS = ("app.kubernetes.io/name", "app.kubernetes.io/component", "app")
+_TIMEOUT = aiohttp.ClientTimeout(total=15)
+_PROXY_TIMEOUT = aiohttp.ClientTimeout(total=15, sock_read=5)
+"""A firewall between the API server and the nodes drops packets, as on EKS."""
+_PROXY_FAILURES = frozenset({403, 500, 502, 503, 504})
+_MAX_BYTES = 64 * 1024 * 1024
+
+Service = Mapping[str, Any]
+
+
+def find_url(program: str, services: Sequence[Service], preferred_namespace: str = "") -> str:
+    """The address of ``prometheus`` or ``alertmanager`` within the cluster. Raises MissingError."""
+    name, secure_port = _OPENSHIFT[program]
+    platform = f"{name}.{OPENSHIFT_NAMESPACE}.svc"
+    has_platform = platform in map(_host, services)
+    services = [one for one in services if not one["metadata"]["namespace"].startswith("openshift-")]
+    if has_platform and not any(_find_port(group, one) for group in _PROGRAMS[program] for one in services):
+        return f"https://{platform}:{secure_port}"
+    groups = ([(one, port) for one in services if (port := _find_port(group, one))] for group in _PROGRAMS[program])
+    found = next(filter(None, groups), [])
+    # Charts and the operator add a headless Service for the same pods.
+    with_address = {one["metadata"]["namespace"] for one, _ in found if not _is_headless(one)}
+    found = [
+        (one, port) for one, port in found if not (_is_headless(one) and one["metadata"]["namespace"] in with_address)
+    ]
+    found = [(one, port) for one, port in found if one["metadata"]["namespace"] == preferred_namespace] or found
+    urls = [f"http://{one['spec'].get('externalName') or _host(one)}:{port}" for one, port in found]
+    if len(urls) != 1:
+        seen = (
+            f"several Services of {program.title()} ({', '.join(urls)})" if urls else f"no Service of {program.title()}"
+        )
+        raise MissingError(f"found {seen}; name it with --{program} URL")
+    return urls[0]
+
+
+def _find_port(ports_by_name: Mapping[str, set[int]], service: Service) -> int | None:
+    metadata = service["metadata"]
+    labels = {**mapping(metadata.get("labels")), **mapping(service["spec"].get("selector"))}
+    names = " ".join((metadata["name"], *(labels.get(one, "") for one in _NAME_LABELS)))
+    usual = {port for name, ports in ports_by_name.items() if name in names for port in ports}
+    ports = sequence(service["spec"].get("ports"))
+    return next((one["port"] for one in ports if usual & {one["port"], one.get("targetPort")}), None)
+
+
+def _is_loopback(url: str) -> bool:
+    host = yarl.URL(url).host or ""
+    try:
+        return ipaddress.ip_address(host).is_loopback or ipaddress.ip_address(host).is_unspecified
+    except ValueError:
+        return host.rpartition(".")[2] == "localhost"
+
+
+def _is_headless(service: Service) -> bool:
+    return bool(service["spec"].get("clusterIP") == "None")
+
+
+def _host(service: Service) -> str:
+    return f"{service['metadata']['name']}.{service['metadata']['namespace']}.svc"
+
+
+class Endpoint:
+    """Reaches a Service through the proxy of the API server, else through ``session``, which can forward a port.
+
+    ``url`` is the address for the daemon.
+    """
+
+    def __init__(
+        self,
+        url: str,
+        services: Sequence[Service],
+        api: ApiConnection,
+        session: aiohttp.ClientSession,
+        access: Access,
+    ) -> None:
+        self.access = access
+        self.cluster_labels: Mapping[str, str] = {}
+        self.url = yarl.URL(url)
+        self._api = api
+        self._session = session
+        name, namespace, suffix, *_ = (*(self.url.host or "").split("."), "", "")
+        is_service = suffix == "svc" or f"{self.url.host}.svc" in map(_host, services)
+        self.namespace = namespace if is_service else ""
+        """Empty unless the address is a Service."""
+        proxy = f"/api/v1/namespaces/{namespace}/services/{self.url.scheme}:{name}:{self.url.port}/proxy"
+        self._proxy = proxy if is_service else ""
+        self._target = self.url
+        """The address for this computer."""
+
+    def reached_at(self, url: yarl.URL, proxy: str = "") -> "Endpoint":
+        """The same program, called in another way."""
+        other = copy.copy(self)
+        other._target, other._proxy = url, proxy  # noqa: SLF001
+        return other
+
+    def within(self, cluster_labels: Mapping[str, str]) -> "Endpoint":
+        """The same program, whose queries leave out other clusters."""
+        other = copy.copy(self)
+        other.cluster_labels = cluster_labels
+        return other
+
+    def of_pod(self, namespace: str, name: str, url: yarl.URL) -> "Endpoint":
+        """Port and path of ``url`` on a pod. It gets no credentials."""
+        pod = PodPort(namespace, name, url.port or 0)
+        other = self.reached_at(
+            url.with_host(name_pod(pod)), f"/api/v1/namespaces/{namespace}/pods/{name}:{pod.port}/proxy"
+        )
+        other.access = ANONYMOUS
+        return other
+
+    async def find_replicas(self, client: KubernetesClient) -> list["Endpoint"]:
+        """Each pod of a Service, because replicas of Alertmanager do not share alerts."""
+        url = self.url
+        pods = await find_pods_at(client, url) if self.namespace and url.scheme == "http" else []
+        replicas = [self.of_pod(one.namespace, one.pod, url.with_port(one.port)) for one in pods]
+        for one in replicas:
+            one.access = self.access
+        return replicas if pods[1:] else [self]
+
+    def __str__(self) -> str:
+        return str(self.url.with_user(None))
+
+    async def read_configuration(self, path: str, section: str, field: str) -> Mapping[str, Any]:
+        """The YAML in a field of the answer. Empty if the program does not show it, as Thanos does not."""
+        try:
+            answer = await self.call("GET", path)
+        except (errors.NotFound, errors.Rejected) as error:
+            # VictoriaMetrics answers an unsupported path with 400. So does a Go server that expects TLS.
+            is_unsupported = re.search(r"HTTP (400|403|405|501)", str(error)) and "HTTPS server" not in str(error)
+            if isinstance(error, errors.Rejected) and not is_unsupported:
+                raise
+            return {}
+        document = strict_yaml.load(read_text(read_mapping(answer, section), field), f"the configuration of {self}")
+        return mapping(document)
+
+    async def call(self, method: str, path: str, body: Any = None, **query: str) -> Any:
+        """The JSON of the answer. Raises ExternalError."""
+        try:
+            return json.loads(await self._send(method, path, body, query) or "null")
+        except ValueError as error:
+            raise errors.Unavailable(f"{method} {self}{path}: expected JSON") from error
+
+    async def query(self, text: str) -> Any:
+        """An instant query. It is sent as a form, because a URL has a limit."""
+        text = select_cluster(text, self.cluster_labels)
+        return await self.call("POST", "/api/v1/query", yarl.URL.build(query={"query": text}).raw_query_string.encode())
+
+    async def read_series(self, query: str) -> list[Series]:
+        """Raises ExternalError, also for a partial answer."""
+        answer = mapping(await self.query(query))
+        if problem := describe_missing_data(answer):
+            raise errors.Unavailable(f"{self}: {problem}")
+        return [(one["metric"], float(one["value"][1])) for one in sequence(at(answer, "data", "result"))]
+
+    async def read_text(self, names: Collection[str]) -> str:
+        """The metrics of a pod that begin with these ``names``, see ``select_totals``. Raises ExternalError."""
+        keep = functools.partial(_select_metrics, str(self._target.with_user(None)), frozenset(names))
+        return (await self._send("GET", "", None, dict(self._target.query), keep)).decode()
+
+    async def _send(
+        self, method: str, path: str, body: Any, query: Mapping[str, str], keep: http_responses.ChunkFilter = aiter
+    ) -> bytes:
+        path = self._target.path.rstrip("/") + path
+        request, before = f"{method} {self._target.with_user(None).with_path(path)}", ""
+        kind = "application/x-www-form-urlencoded" if isinstance(body, bytes) else "application/json"
+        headers, tls = self.access.read_headers(str(self)), self.access.read_tls(str(self))
+        if self._proxy and not headers:
+            try:
+                proxied = self._api.send(method, self._proxy + path, query, body, kind, _PROXY_TIMEOUT)
+                status, raw = await _read(request, proxied, keep)
+                if status not in _PROXY_FAILURES:
+                    return _require_success(f"{request} through the API server", status, raw)
+                before = f" (through the API server: HTTP {status})"
+            except (aiohttp.ClientError, OSError) as error:
+                before = f" (through the API server: {http_responses.describe(error)})"
+            self._proxy = ""
+        try:
+            url = self._target.with_path(path)
+            data = body if body is None or isinstance(body, bytes) else json.dumps(body)
+            sending = self._session.request(
+                method,
+                url,
+                params=query,
+                data=data,
+                headers={"Content-Type": kind, **headers},
+                ssl=tls,
+                allow_redirects=not headers,
+                timeout=_TIMEOUT,
+            )
+            status, raw = await _read(request, sending, keep)
+        except (aiohttp.ClientError, OSError, ValueError) as error:
+            raise errors.Unavailable(f"{request}: {http_responses.describe(error)}{before}") from error
+        return _require_success(request, status, raw)
+
+
+async def _read(
+    request: str, sending: Awaitable[aiohttp.ClientResponse], keep: http_responses.ChunkFilter
+) -> tuple[int, bytes]:
+    async with await sending as response:
+        raw, has_more = await http_responses.read_body(response, _MAX_BYTES, keep if response.status == 200 else aiter)
+    if has_more:
+        raise errors.Unreadable(f"{request}: the answer has more than {_MAX_BYTES >> 20} MiB")
+    return response.status, raw
+
+
+async def _select_metrics(source: str, names: frozenset[str], chunks: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
+    blocks = page_lines.Blocks(source)
+    async for chunk in chunks:
+        yield "".join(page_lines.select_totals(block, names) for block in blocks.cut(chunk)).encode()
+    yield "".join(page_lines.select_totals(block, names) for block in blocks.cut(b"")).encode()
+
+
+def _require_success(request: str, status: int, raw: bytes) -> bytes:
+    if status != 200:
+        kind = errors.NotFound if status == 404 else errors.Rejected
+        raise kind(f"{request}: HTTP {status} {raw[:300].decode(errors='replace').strip()}")
+    return raw
+
+
+def find_endpoint(
+    program: str, url: str, services: Sequence[Service], build: Callable[[str], Endpoint], preferred_namespace: str = ""
+) -> Endpoint:
+    """A loopback address, such as that of a port-forward, only serves this computer. Raises MissingError."""
+    if not url:
+        return build(find_url(program, services, preferred_namespace))
+    if not _is_loopback(url):
+        return build(url)
+    try:
+        found = find_url(program, services, preferred_namespace)
+    except MissingError as error:
+        raise MissingError(f"{error} as the pods of Pullback reach it") from None
+    return build(found + yarl.URL(url).path.rstrip("/")).reached_at(yarl.URL(url))

@@ -1,0 +1,129 @@
+"""Adds and removes Pullback's webhooks in a Flagger ``Canary``. Other webhooks stay as they are."""
+
+import urllib.parse
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from daemon.kubernetes.client import KubernetesClient
+from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.writer import FlaggerWriter, Patch, plan_suspension
+from daemon.model import suspension, webhook_copy
+from daemon.model.annotations import HELD_AT, HOLD, PROTECTION
+from daemon.model.canary import CanaryRef
+from daemon.model.gate import WebhookType
+from daemon.model.resources import CANARIES
+from daemon.model.webhook_copy import Webhook, WebhookCopy
+from daemon.setup.doctor.flagger_config import webhook_type
+from daemon.setup.protect.changes import Change
+from daemon.traffic.ownership import USER
+from daemon.util import errors
+from daemon.util.parsing.lenient import at, mapping, sequence
+
+_STATE_ANNOTATIONS = (
+    "kubectl.kubernetes.io/",
+    "paused-by.pullback.dev/",
+    "resolved.pullback.dev/",
+    "pullback.dev/freeze",
+    PROTECTION,
+    HOLD,
+    HELD_AT,
+    suspension.ANNOTATION,
+    webhook_copy.ANNOTATION,
+)
+
+
+def read(canary: Mapping[str, Any]) -> list[Webhook]:
+    return list(sequence(at(canary, "spec", "analysis", "webhooks")))
+
+
+def is_own(webhook: Webhook, service: str) -> bool:
+    """``service`` is NAME.NAMESPACE of the daemon. Other services also have short paths such as ``/rollback``."""
+    url = urllib.parse.urlsplit(flagger.read_webhook_url(webhook))
+    return flagger.WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
+
+
+def add(
+    present: Sequence[Webhook],
+    service: str,
+    url: str,
+    namespace: str,
+    password: str,
+    *,
+    gates: bool,
+    with_pre_rollout: bool,
+) -> list[Webhook]:
+    """Also gives Pullback's existing webhooks the current credentials. Without ``gates``, it adds only holds."""
+    built: dict[str, dict[str, Any]] = {
+        one["type"]: one for one in flagger.build_webhooks(url, namespace, password, with_counted=True)
+    }
+    for one in () if password else built.values():
+        one["url"] = one["url"].replace(f"{namespace}:@", "")
+    if gates:
+        missing = built.keys() - ({WebhookType.ROLLOUT} if with_pre_rollout else flagger.COUNTED_WEBHOOKS)
+        present = [one for one in present if not (is_own(one, service) and flagger.is_hold_only(one))]
+    else:
+        missing = {WebhookType.ROLLBACK, *flagger.HOLD_WEBHOOKS}
+        for type_ in flagger.HOLD_WEBHOOKS:
+            built[type_]["metadata"] = dict(flagger.HOLD_ONLY)
+    webhooks = []
+    for webhook in present:
+        own = built.get(webhook_type(webhook)) if is_own(webhook, service) else None
+        if own is None:
+            webhooks.append(webhook)
+            continue
+        missing.discard(own["type"])
+        is_outdated = password and f"//{namespace}:{password}@" not in str(webhook.get("url"))
+        muted = {"muteAlert": True, **webhook} if "muteAlert" in own else webhook
+        webhooks.append({**muted, "url": own["url"]} if is_outdated else muted)
+    return [*webhooks, *(one for type_, one in built.items() if type_ in missing)]
+
+
+def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[Webhook]) -> list[Change]:
+    """The same write stores the copy from which the daemon restores the webhooks after a deployment."""
+    present, ref = read(canary), CanaryRef(canary["metadata"]["namespace"], canary["metadata"]["name"])
+    if list(wanted) == present:
+        return []
+
+    def build_patch(document: Mapping[str, Any]) -> Patch:
+        if read(document) != present:
+            raise errors.Conflict(f"the webhooks of the Canary {ref} have changed")
+        copy = WebhookCopy(tuple(filter(flagger.calls_pullback, wanted)))
+        return Patch({webhook_copy.ANNOTATION: copy.dump()}, analysis={"webhooks": list(wanted)})
+
+    written = [webhook_type(one) for one in wanted if one not in present]
+    action = f"set {describe(written)}"
+    if not set(written).isdisjoint(flagger.HOLD_WEBHOOKS):
+        action += "; its releases then wait while Pullback does not run"
+    if WebhookType.PRE_ROLLOUT in written:
+        action += "; Flagger counts a refusal of pre-rollout, or a missing answer, as a failed check"
+    writer = FlaggerWriter(client, lambda _: USER)
+    return [Change(f"Canary {ref}: {action}", lambda: writer.change(ref, build_patch), build_manifest(canary, wanted))]
+
+
+def describe(types: Sequence[str]) -> str:
+    return f"the webhook{'s' if len(types) > 1 else ''} {', '.join(types)}"
+
+
+def build_manifest(canary: Mapping[str, Any], wanted: Sequence[Webhook]) -> dict[str, Any]:
+    """The ``Canary`` for Git, without what Pullback stores in it, and without Pullback's suspension."""
+    metadata, lifted = canary["metadata"], plan_suspension(canary, None)
+    annotations = {
+        key: one for key, one in metadata.get("annotations", {}).items() if not key.startswith(_STATE_ANNOTATIONS)
+    }
+    kept = {
+        "namespace": metadata["namespace"],
+        "name": metadata["name"],
+        "labels": metadata.get("labels"),
+        "annotations": annotations,
+    }
+    analysis = {**mapping(canary["spec"].get("analysis")), **lifted.analysis, "webhooks": list(wanted) or None}
+    return {
+        "apiVersion": CANARIES.api_version,
+        "kind": CANARIES.kind,
+        "metadata": {key: value for key, value in kept.items() if value},
+        "spec": _without_none({**canary["spec"], **lifted.spec, "analysis": _without_none(analysis)}),
+    }
+
+
+def _without_none(fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value is not None}

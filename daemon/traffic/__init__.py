@@ -1,0 +1,1 @@
+"""How requests reach a canary, who changes that, and how far. Pure."""

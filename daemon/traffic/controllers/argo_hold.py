@@ -1,0 +1,186 @@
+"""Keeps a Rollout within its limit, without overruling Argo Rollouts or a person (invariant 20).
+
+The Rollout waits in one of its own pause steps, where Argo Rollouts still scales stable and starts a fix. A later start
+time prolongs that pause. Only a Rollout without such a step gets ``spec.paused``, and never while it must scale.
+
+Argo Rollouts ignores an analysis whose step the Rollout has left, and repeats it later. A failed release could then
+pass. So ``hold_step`` chooses a step that lets each check of the Rollout run and count.
+
+The start of a pause is a time of Argo Rollouts. That it lies in Pullback's future does not make it Pullback's own: only
+the annotation of a hold does, or a distance of years (invariant 23).
+
+A check that has passed does not run again: Pullback ends the wait before it, and puts the Rollout into the step after
+it. It cannot do so if the weight rises just before the check. Argo Rollouts goes from there into the check at once, and
+in any later step, it gives that weight before the pods exist.
+"""
+
+import dataclasses
+import datetime
+
+from daemon.model.canary import Canary
+from daemon.model.cause import Cause
+from daemon.model.limit import TrafficLimit
+from daemon.model.rollout_steps import Enforcement, HeldAt, RolloutProgress, StepChange, StepCheck
+from daemon.traffic.controllers import hold_step
+
+_LEASE = datetime.timedelta(seconds=60)
+"""A hold of the detection ends this long after its last renewal. That outlasts a change of the leader."""
+_RENEWAL = datetime.timedelta(seconds=15)
+_UNBOUNDED = datetime.timedelta(days=3650)
+"""Added to the start for the pause of a person or an alert, which outlasts Pullback. Its end subtracts it again."""
+_CLOCK_TOLERANCE = datetime.timedelta(seconds=5)
+_NOTICE = datetime.timedelta(seconds=10)
+"""Pullback acts on a pause before a check this long before its end. That is two passes of the limit task."""
+
+
+def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> Enforcement:
+    progress = hold_step.read_progress(canary)
+    if not canary.is_under_analysis or canary.abort_requested or canary.is_in_rollback_window:
+        return Enforcement(is_paused=_plan_spec_pause(canary, progress, is_needed=False))
+    held, now = canary.current_held_at, now + progress.clock_lead
+    if limit.blocker is None:
+        return _plan_end(canary, progress, held, now)
+    keeps_weight = canary.current_hold is not None and canary.current_hold.keeps_weight
+    step = hold_step.find(canary, restarts=limit.find(Cause.STRIKE) is not None and not keeps_weight)
+    is_unbounded = limit.is_paused
+    if step > progress.index:
+        change = _plan_passage(progress, now, is_unbounded=is_unbounded)
+    elif _is_pause(progress, step):
+        change = _plan_pause(progress, step, now, is_unbounded=is_unbounded)
+    else:
+        change = StepChange(step) if step < progress.index else None
+    needs_spec_pause = step <= progress.index and not _is_pause(progress, step) and _may_pause(canary, progress, step)
+    return Enforcement(
+        HeldAt(canary.run, step, hold_step.count_passed(progress, held)),
+        step=change or _plan_stray_pause(progress),
+        is_paused=_plan_spec_pause(canary, progress, is_needed=needs_spec_pause),
+    )
+
+
+def has_pause_step(canary: Canary) -> bool:
+    """Whether the Rollout can wait without ``spec.paused``."""
+    progress = hold_step.read_progress(canary)
+    return _is_pause(progress, hold_step.find(canary, restarts=False))
+
+
+def is_in_checks(canary: Canary) -> bool:
+    """Whether the Rollout still has checks to run at its weight. The limit task stops it when they have passed."""
+    progress = hold_step.read_progress(canary)
+    step = hold_step.find(canary, restarts=False)
+    return step > progress.index or progress.running_check is not None
+
+
+def needs_daemon(canary: Canary) -> bool:
+    """Whether nothing stops the Rollout after its checks, unless the limit task runs at that time."""
+    is_waiting = canary.paused_in_controller or (canary.progress is not None and canary.progress.paused_at is not None)
+    is_released = canary.is_under_analysis and not canary.abort_requested and bool(canary.pod_count)
+    return is_released and is_in_checks(canary) and not is_waiting
+
+
+def _is_pause(progress: RolloutProgress, index: int) -> bool:
+    return index < len(progress.steps) and progress.steps[index].is_pause
+
+
+def _may_pause(canary: Canary, progress: RolloutProgress, step: int) -> bool:
+    """Whether ``spec.paused`` leaves Argo Rollouts able to scale, and to stop the release by itself.
+
+    A paused Rollout runs no plugin. After a failed check, it neither switches the active Service of ``blueGreen`` back,
+    nor removes the pods of a canary that has no router. It repeats an experiment that has passed, without an end.
+    """
+    check = progress.running_check if step == progress.index else None
+    is_routed = canary.has_router
+    blocks_check = check is StepCheck.PLUGIN or (check is not None and not is_routed) or bool(canary.switched_service)
+    repeats = check is StepCheck.EXPERIMENT and _can_be_caught(canary, progress)
+    return bool(canary.pod_count) and not progress.is_scaling and not blocks_check and not repeats
+
+
+def _can_be_caught(canary: Canary, progress: RolloutProgress) -> bool:
+    """Whether a Rollout that leaves its step must still wait before its promotion: in a pause, or for pods."""
+    stable = canary.own_stable_workload
+    needs_pods = stable is not None and (canary.ready_pod_count or 0) < stable.replicas
+    return needs_pods or any(step.is_pause for step in progress.steps[progress.index :])
+
+
+def _plan_passage(progress: RolloutProgress, now: datetime.datetime, *, is_unbounded: bool) -> StepChange | None:
+    """A pause before a check ends at its own time, so that the check stops a bad release no later.
+
+    Until then, the pause of a person or an alert is prolonged, so that it stays if Pullback stops.
+    """
+    present = progress.paused_at
+    duration = progress.steps[progress.index].duration
+    if present is None or duration is None:
+        return None
+    start = _find_real_start(present, now)
+    if is_unbounded and start + duration > now + _NOTICE:
+        start += _UNBOUNDED
+    return None if start == present else StepChange(progress.index, start)
+
+
+def _plan_stray_pause(progress: RolloutProgress) -> StepChange | None:
+    """Argo Rollouts writes its status without a precondition. So it can enter a check just after Pullback has added
+    the condition of a pause step. It ignores the check until that condition is gone."""
+    is_stray = progress.paused_at is not None and progress.running_check is not None
+    return StepChange(progress.index) if is_stray else None
+
+
+def _plan_pause(
+    progress: RolloutProgress, step: int, now: datetime.datetime, *, is_unbounded: bool
+) -> StepChange | None:
+    present = progress.paused_at if step == progress.index else None
+    duration = progress.steps[step].duration
+    if duration is None:
+        return None if present is not None else StepChange(step, now)
+    is_over = step < progress.index or progress.is_resumed
+    start = _find_real_start(present, now) if present is not None else now - duration * is_over
+    if is_unbounded:
+        start += _UNBOUNDED
+    elif start + duration < now + _LEASE - _RENEWAL:
+        start = now + _LEASE - duration
+    return None if start == present else StepChange(step, start)
+
+
+def _plan_end(canary: Canary, progress: RolloutProgress, held: HeldAt | None, now: datetime.datetime) -> Enforcement:
+    index, start = progress.index, progress.paused_at
+    was_held = held is not None and held.step == index
+    rest = dataclasses.replace(held, step=None) if held is not None and index < held.reached else None
+    change = _plan_stray_pause(progress) if held is not None else None
+    if start is not None and _is_pause(progress, index):
+        if rest is not None and progress.steps[index].duration is None and not progress.other_pauses:
+            change = StepChange(index, resumes=True)
+        elif (own_start := _find_start_after_hold(start, now, is_held=was_held)) != start:
+            change = StepChange(index, own_start)
+    if rest is not None:
+        change = _plan_skip(progress, rest, change, now) or change
+    return Enforcement(rest, step=change, is_paused=_plan_spec_pause(canary, progress, is_needed=False))
+
+
+def _plan_skip(
+    progress: RolloutProgress, held: HeldAt, change: StepChange | None, now: datetime.datetime
+) -> StepChange | None:
+    """Ends a wait just before Argo Rollouts would, if it would then repeat a check. ``change`` ends the hold."""
+    following = hold_step.find_after_passed_checks(progress, held.reached)
+    if following == progress.index + 1 or progress.other_pauses or progress.running_check is not None:
+        return None
+    start, duration = (change or progress).paused_at, progress.steps[progress.index].duration
+    if start is not None and duration is not None:
+        is_due = start + duration <= now + _NOTICE
+    else:
+        is_due = progress.has_own_pause or progress.paused_at is not None
+    return StepChange(following) if is_due else None
+
+
+def _find_start_after_hold(start: datetime.datetime, now: datetime.datetime, *, is_held: bool) -> datetime.datetime:
+    """A renewal moves the start less than ``_LEASE`` ahead. If Pullback misses its end, it expires by itself."""
+    real = _find_real_start(start, now)
+    return now if is_held and now + _CLOCK_TOLERANCE < real < now + _LEASE else real
+
+
+def _find_real_start(start: datetime.datetime, now: datetime.datetime) -> datetime.datetime:
+    return start - _UNBOUNDED if start > now + _UNBOUNDED / 2 else start
+
+
+def _plan_spec_pause(canary: Canary, progress: RolloutProgress, *, is_needed: bool) -> bool | None:
+    """The pause of another client stays."""
+    if is_needed:
+        return None if canary.paused_in_controller else True
+    return False if progress.has_own_pause else None

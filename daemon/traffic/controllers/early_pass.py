@@ -1,0 +1,60 @@
+"""Makes Flagger accept a rollback before its next interval, so that an outage ends with its pods (invariant 22).
+
+Only Flagger can remove these pods safely, and by default it looks at a ``Canary`` once a minute. But when
+``analysis.interval`` changes, it looks within ten seconds. So Pullback adds a millisecond: ``1m`` becomes ``1m1ms``.
+That value needs no stored copy, and does no harm if Pullback stops before it has removed the millisecond again.
+"""
+
+import dataclasses
+import datetime
+
+from daemon.model.canary import Canary
+from daemon.model.gate import WebhookType
+from daemon.traffic.controllers.cleanup_steps import CleanupInput
+from daemon.traffic.controllers.progress_deadline import SHORT_DEADLINE_SECONDS
+from daemon.util.parsing import formats
+
+_MARK = "1ms"
+_MARKED_DEFAULT = "60001ms"
+"""For a ``Canary`` that states no interval."""
+_DEFAULT_SECONDS = 60.0
+_SHORT_SECONDS = 20.0
+"""With this interval, Flagger is in time by itself."""
+_PATIENCE = datetime.timedelta(minutes=2)
+"""From the write of 0%. It bounds the writes if another client restores the interval again and again."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class SetInterval:
+    """An ``interval`` of None removes the field."""
+
+    canary: Canary
+    interval: str | None
+
+
+def plan_interval(canary: Canary, *, is_due: bool) -> SetInterval | None:
+    """Adds the millisecond while an early pass ``is_due``, and removes it afterwards."""
+    present = canary.analysis_interval
+    if present == _MARKED_DEFAULT:
+        return None if is_due else SetInterval(canary, None)
+    if is_pass_requested(canary):
+        return None if is_due else SetInterval(canary, present.removesuffix(_MARK))
+    if not is_due or formats.duration_or_default(present, _DEFAULT_SECONDS) <= _SHORT_SECONDS:
+        return None
+    return SetInterval(canary, present + _MARK if present else _MARKED_DEFAULT)
+
+
+def is_pass_requested(canary: Canary) -> bool:
+    """Whether its interval has the millisecond."""
+    interval = canary.analysis_interval
+    return interval == _MARKED_DEFAULT or interval.endswith((f"m{_MARK}", f"s{_MARK}"))
+
+
+def is_pass_due(state: CleanupInput, canary: Canary) -> bool:
+    """Whether Flagger would fail the revision in a pass now. It asks its webhook only while all pods are ready."""
+    zeroed_at = state.record.timeline.zeroed_at
+    is_open = state.record.is_active and canary.is_under_analysis and canary.revision == state.record.revision
+    if not (state.is_urgent and is_open) or zeroed_at is None or state.now - zeroed_at > _PATIENCE:
+        return False
+    asks_webhook = WebhookType.ROLLBACK in canary.webhook_types
+    return canary.progress_deadline == SHORT_DEADLINE_SECONDS if state.has_unready_pods else asks_webhook

@@ -1,0 +1,84 @@
+"""A page is read in turns, whatever its chunks are, and only the other side uses up the time limit."""
+
+import asyncio
+import time
+import types
+
+import pytest
+
+from daemon.detection.clients.gateway_counters import GatewayPage
+from daemon.detection.clients.page_stream import PageStream
+from daemon.detection.clients.request_counters import PodPage, read_counters
+from daemon.monitoring.request_metrics.page_lines import MAX_PAGE_BYTES
+from tests.support.servers import metric_pages
+from tests.support.simulation.network import in_virtual_time
+from tests.support.traffic.gateway_pages import read_services
+
+
+async def receive(parse, chunks, *, pause=0.0, expected=0, turns=None):
+    async def iter_any():
+        for chunk in chunks:
+            await asyncio.sleep(pause)
+            yield chunk
+
+    stream = PageStream("pod web", parse, MAX_PAGE_BYTES, turns or asyncio.Lock(), lambda: 0.0)
+    async with stream.start(1.0, expected):
+        await stream.receive(types.SimpleNamespace(iter_any=iter_any))
+    return stream
+
+
+def cut(text, size):
+    raw = text.encode()
+    return [raw[start : start + size] for start in range(0, len(raw), size)]
+
+
+@pytest.mark.parametrize("size", [1, 2, 97, 4096])
+def test_the_result_does_not_depend_on_the_chunks(size):
+    of_pod, of_gateway = (
+        "".join(metric_pages.express(5)).replace("items", "größe"),
+        "".join(metric_pages.ingress_nginx(1)),
+    )
+    pod, gateway = PodPage((), ()), GatewayPage()
+
+    @in_virtual_time
+    async def read():
+        await receive(pod.add, cut("\ufeff" + of_pod.partition("histogram\n")[2].rstrip(), size))
+        await receive(gateway.add, cut(of_gateway, size))
+
+    read()
+    assert (pod.read().requests, pod.read()) == (45, read_counters(of_pod))
+    assert (len(gateway.read(None)), dict(gateway.read(None))) == (1, read_services(of_gateway))
+
+
+def skip(_block):
+    return iter(())
+
+
+@in_virtual_time
+async def test_a_large_page_gets_more_time_but_no_page_gets_it_without_end():
+    megabyte = b"a 1\n" * 250_000
+    assert (await receive(skip, [megabyte] * 20, pause=0.4)).size == 20_000_000
+    assert (await receive(skip, [megabyte], pause=2.5, expected=4_000_000)).size == 1_000_000
+    for chunks in ([b"a 1\n"] * 3, [megabyte] * 30):
+        with pytest.raises(TimeoutError):
+            await receive(skip, chunks, pause=0.4)
+
+
+async def test_pages_take_turns_with_other_work_and_the_wait_is_no_timeout(monkeypatch):
+    """Each step takes a second on the clock of the event loop."""
+    steps, most, turns, start = 0, 0, asyncio.Lock(), time.monotonic()
+    monkeypatch.setattr(asyncio.get_running_loop(), "time", lambda: start + steps)
+
+    def parse(block):
+        nonlocal steps
+        for _ in range(50 * bool(block.strip())):
+            steps += 1
+            yield
+
+    reads = asyncio.gather(*(receive(parse, [b"a 1\n"], turns=turns) for _ in range(4)))
+    while not reads.done():
+        before = steps
+        await asyncio.sleep(0)
+        most = max(most, steps - before) if before >= 4 else 0  # each page begins without a wait
+    await reads
+    assert (steps, most) == (200, 1)

@@ -1,0 +1,187 @@
+"""An alert is evidence about the pods that served the requests."""
+
+import dataclasses
+import urllib.parse
+
+import pytest
+
+from daemon.cluster.correlation import versions
+from daemon.model.alert import LabelNames
+from daemon.model.canary import CanaryPhase
+from daemon.model.decision import Verdict
+from daemon.model.rollback import RollbackPhase, Timeline
+from daemon.model.snapshot_parts import AlertEvidence, TrafficFacts
+from daemon.monitoring.request_metrics import alert_rules, rule_subjects
+from daemon.rollback.policy import evaluation
+from tests.support.builders import samples
+
+OWN = AlertEvidence(names_pods=True, is_current=True)
+RATE = "rate(errors[5m]) > 1"
+
+
+def decide(expression, seconds, evidence=OWN, keep_firing_for=0, suppression="", **changes):
+    """The alert began long before this revision, which has had requests for ``seconds``."""
+    url = "/graph?g0.expr=" + urllib.parse.quote_plus(expression) if expression else ""
+    alert = dataclasses.replace(samples.alert(), starts_at=samples.after(-900), generator_url=url)
+    alert = dataclasses.replace(alert, keep_firing_for=keep_firing_for, suppression=suppression)
+    traffic = TrafficFacts(started_at=samples.after(10))
+    snapshot = samples.snapshot(now=samples.after(10 + seconds), traffic=traffic, **changes)
+    return evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence).verdict
+
+
+@pytest.mark.parametrize(
+    ("expression", "drained"),
+    [(RATE, 420), ("job:errors:rate1m > 1", 180), ("rate(a[1h]) > 1 and rate(a[5m]) > 1", 3720),
+     ("max_over_time(rate(a[1m])[10m:]) > 1", 780), ("up == 0", 420)],
+)  # fmt: skip
+def test_an_old_alert_rolls_a_fix_back_when_its_window_has_only_requests_of_the_fix(expression, drained):
+    assert (decide(expression, drained - 1), decide(expression, drained + 1)) == (Verdict.PAUSE, Verdict.ROLL_BACK)
+
+
+@pytest.mark.parametrize(
+    ("expression", "evidence"),
+    [("", OWN), ("job:errors:ratio > 1", OWN), (RATE, AlertEvidence(is_current=True)), (RATE, AlertEvidence(True))],
+    ids=["no expression", "unknown window", "about the application", "a late webhook"],
+)
+def test_without_such_evidence_it_only_holds_the_fix(expression, evidence):
+    assert decide(expression, 86_400, evidence) is Verdict.PAUSE
+
+
+def test_it_waits_for_the_time_that_its_rule_keeps_it_firing():
+    assert [decide(RATE, seconds, keep_firing_for=600) for seconds in (1019, 1021)] == [
+        Verdict.PAUSE,
+        Verdict.ROLL_BACK,
+    ]
+
+
+def test_it_does_not_repeat_a_rollback_that_a_person_has_released():
+    assert decide(RATE, 3600, records=(samples.record(RollbackPhase.COMPLETED),)) is Verdict.PAUSE
+
+
+@pytest.mark.parametrize(
+    ("zeroed", "first_request", "weight", "labels", "expected"),
+    [
+        (40, None, 0, {}, Verdict.PAUSE),
+        (40, 70, 10, {}, Verdict.PAUSE),
+        (40, 50, 10, {}, Verdict.ROLL_BACK),
+        (40, None, 10, {}, Verdict.ROLL_BACK),
+        (-250, None, 0, {}, Verdict.ROLL_BACK),
+        (40, None, 0, {"version": "rev2"}, Verdict.ROLL_BACK),
+    ],
+    ids=["no request yet", "before the first", "after the first", "start not recorded", "long after", "names the fix"],
+)
+def test_a_late_alert_about_the_errors_before_a_fix_only_holds_it(zeroed, first_request, weight, labels, expected):
+    earlier = samples.record(
+        RollbackPhase.COMPLETED, revision="rev1", alert=None, timeline=Timeline(zeroed_at=samples.after(zeroed))
+    )
+    traffic = TrafficFacts(started_at=first_request and samples.after(first_request))
+    snapshot = samples.snapshot(records=(earlier,), routes=(samples.route(weight),), traffic=traffic)
+    alert = dataclasses.replace(samples.alert(at=60), labels={"alertname": "Errors", **labels})
+    assert (
+        evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence=AlertEvidence()).verdict
+        is expected
+    )
+
+
+def decide_late(window, began, now, **labels):
+    """Seconds after a rollback. The fix has had requests since 20 s after it."""
+    earlier = samples.record(
+        RollbackPhase.COMPLETED, revision="rev1", alert=None, timeline=Timeline(zeroed_at=samples.after(0))
+    )
+    traffic = TrafficFacts(started_at=samples.after(20))
+    snapshot = samples.snapshot(now=samples.after(now), records=(earlier,), traffic=traffic)
+    alert = dataclasses.replace(
+        samples.alert(at=began), labels={"alertname": "Errors", **labels}, annotations={"pullback_window": window}
+    )
+    return evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), OWN).verdict
+
+
+def test_an_alert_that_begins_within_its_stated_window_after_a_rollback_only_holds_the_fix():
+    assert [decide_late("90s", began, began) for began in (33, 89, 91)] == [Verdict.PAUSE] * 2 + [Verdict.ROLL_BACK]
+
+
+@pytest.mark.parametrize("label", ["version", "rollouts_pod_template_hash"])
+def test_it_rolls_the_fix_back_at_once_if_it_names_its_pods(label):
+    assert decide_late("90s", 33, 33, **{label: "rev2"}) is Verdict.ROLL_BACK
+
+
+def test_it_rolls_the_fix_back_if_it_outlasts_that_window():
+    assert [decide_late("90s", 33, now) for now in (229, 231)] == [Verdict.PAUSE, Verdict.ROLL_BACK]
+
+
+@pytest.mark.parametrize("window", ["", "soon", "-1m", "90", "2h", "9" * 25 + "d", "{{ $labels.window }}"])
+def test_an_invalid_window_does_not_delay_a_rollback(window):
+    assert decide_late(window, 33, 33) is Verdict.ROLL_BACK
+
+
+@pytest.mark.parametrize(("scrape", "windows"), [(15, ["70s", "90s", "70s"]), (60, ["235s", "315s", "235s"])])
+def test_the_critical_rules_of_pullback_state_their_windows(scrape, windows):
+    rules = alert_rules.build_group("all", rule_subjects.MeshWorkloads(), scrape)["rules"]
+    critical = [one for one in rules if one.get("labels", {}).get("severity") == "critical"]
+    assert [one["annotations"]["pullback_window"] for one in critical] == windows
+
+
+@pytest.mark.parametrize(
+    ("first_request", "expected"), [(70, Verdict.PAUSE), (50, Verdict.ESCALATE), (None, Verdict.ESCALATE)]
+)
+def test_a_late_alert_does_not_page_during_the_promotion_of_the_fix(first_request, expected):
+    earlier = samples.record(
+        RollbackPhase.COMPLETED, revision="rev1", alert=None, timeline=Timeline(zeroed_at=samples.after(40))
+    )
+    snapshot = samples.snapshot(
+        canary=samples.canary(CanaryPhase.PROMOTING),
+        records=(earlier,),
+        routes=(samples.route(10 if first_request else 0),),
+        traffic=TrafficFacts(started_at=first_request and samples.after(first_request)),
+    )
+    alert = dataclasses.replace(samples.alert(at=60), labels={"alertname": "Errors"})
+    assert (
+        evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence=AlertEvidence()).verdict
+        is expected
+    )
+
+
+def pods(*images, **labels):
+    return dataclasses.replace(samples.workload(), images=images, labels=labels)
+
+
+@pytest.mark.parametrize(
+    ("labels", "expected"),
+    [({"version": "2.0"}, Verdict.ROLL_BACK), ({"version": "3f2a9c1"}, Verdict.ROLL_BACK),
+     ({"version": "1.0"}, Verdict.IGNORE), ({"version": "v1.5"}, Verdict.IGNORE)],
+    ids=["of the canary", "unknown", "of stable", "of an earlier revision"],
+)  # fmt: skip
+def test_only_a_known_version_of_other_pods_prevents_a_rollback(labels, expected):
+    snapshot = samples.snapshot(
+        workload=pods("app:2.0"), stable_workload=pods("app:1.0"), earlier_versions=frozenset({"1.5"})
+    )
+    alert = dataclasses.replace(samples.alert(), labels={"alertname": "Errors", **labels})
+    assert (
+        evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), evidence=AlertEvidence()).verdict
+        is expected
+    )
+
+
+@pytest.mark.parametrize(
+    ("canary", "stable", "shown"),
+    [
+        (pods("proxy:1.29", "app:2.0"), pods("proxy:1.29", "app:1.0"), "2.0"),
+        (pods("app:2.0", version="1.16.0"), pods("app:1.0", version="1.16.0"), "2.0"),
+        (pods("app:2.0", version="canary"), pods("app:1.0", version="stable"), "2.0"),
+        (pods("app:2.0", version="v2"), pods("app:1.0", version="v1"), "v2"),
+        (
+            pods("app@sha256:" + "b" * 64, version="1"),
+            pods("app@sha256:" + "a" * 64, version="1"),
+            "sha256:" + "b" * 12,
+        ),
+        (pods("app:2.0", version="v2"), pods("app:2.0", version="v2"), "v2"),
+    ],
+)
+def test_people_read_the_version_that_differs(canary, stable, shown):
+    assert versions.distinguishing_version(canary, stable, LabelNames()) == shown
+
+
+@pytest.mark.parametrize("seconds", [0, 3600])
+@pytest.mark.parametrize(("suppression", "expected"), [("silenced", Verdict.IGNORE), ("inhibited", Verdict.PAUSE)])
+def test_an_old_alert_holds_the_fix_unless_a_person_has_silenced_it(suppression, expected, seconds):
+    assert decide(RATE, seconds, suppression=suppression) is expected
