@@ -5,8 +5,7 @@ import functools
 from collections.abc import Callable, Mapping
 
 from daemon.detection.followed import Followed
-from daemon.detection.policy import release as _release
-from daemon.detection.policy.release import Sample
+from daemon.detection.policy.release import Sample, report_outage
 from daemon.detection.policy.whole_service import neighbors
 from daemon.model.canary import CanaryRef
 
@@ -24,7 +23,7 @@ class Neighborhood:
     ) -> None:
         """Called after each verdict. A page has named the cause of an outage already, so no neighbor is blamed."""
         self.forget(ref)
-        if (report := _release.report_outage(followed.state, at)) is not None:
+        if (report := report_outage(followed.state, at)) is not None:
             self._reports[ref] = report._replace(is_own=report.is_own or has_open_page())
         neighbor = neighbors.find_open(followed.state.memory)
         if followed.is_analysed and neighbor is not None:

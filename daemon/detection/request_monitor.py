@@ -14,7 +14,6 @@ from typing import Any, TypeVar
 from daemon.cluster.burst import AlertBurst
 from daemon.cluster.store import Store
 from daemon.detection import rollback_watch
-from daemon.detection import situation as _situation
 from daemon.detection.followed import Followed
 from daemon.detection.neighborhood import Neighborhood
 from daemon.detection.policy import after_rollback, release, reports
@@ -28,6 +27,16 @@ from daemon.detection.sampling.request_readers import PodReader
 from daemon.detection.sampling.sampler import Order, Sampler
 from daemon.detection.sampling.scheduler import NO_CANARY, Scheduler
 from daemon.detection.sampling.version_reader import VersionReader
+from daemon.detection.situation import (
+    add_analysis,
+    add_promotion,
+    has_open_page,
+    has_pods,
+    is_undo,
+    observe_versions,
+    read_stored,
+    read_template,
+)
 from daemon.detection.visits import Visits
 from daemon.model import protection, protocols
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, CanaryRef
@@ -173,7 +182,7 @@ class RequestMonitor:
     def limits(self, canary: Canary) -> DetectionLimits:
         """An undo takes back whatever the stable version has changed."""
         limits = self.profile(canary).limits
-        intended = ("*",) if _situation.is_undo(self._store, canary) else canary.intended_changes
+        intended = ("*",) if is_undo(self._store, canary) else canary.intended_changes
         return dataclasses.replace(limits, intended_changes=intended) if intended else limits
 
     def reader(self, canary: Canary) -> PodReader | None:
@@ -283,7 +292,7 @@ class RequestMonitor:
         if canary is None or (measured := self._find_analysed(canary)) is None:
             return
         with self._contain_errors(ref):
-            if _situation.observe_versions(self._store, canary, measured.sampler.reader).ready == 0:
+            if observe_versions(self._store, canary, measured.sampler.reader).ready == 0:
                 self._observe_traffic(canary, measured)
                 self._judge(canary, measured)
 
@@ -357,8 +366,8 @@ class RequestMonitor:
     def _has_new_pods(self, canary: Canary, measured: Followed) -> bool:
         """The baseline must end before the next sample, which can already have their harm."""
         first = measured.state.service.first_pod
-        is_known = first is not None and first.template == _situation.read_template(self._store, canary)
-        return not is_known and _situation.has_pods(self._store, canary, measured.sampler.reader)
+        is_known = first is not None and first.template == read_template(self._store, canary)
+        return not is_known and has_pods(self._store, canary, measured.sampler.reader)
 
     def _follows_service(self, canary: Canary) -> bool:
         """After an overruled analysis, the next version needs the past of the service again."""
@@ -384,7 +393,7 @@ class RequestMonitor:
         return Stage.PROMOTION if is_promoted else Stage.IDLE
 
     async def _begin(self, canary: Canary, stage: Stage) -> Followed:
-        stored = _situation.read_stored(self._store, canary, stage)
+        stored = read_stored(self._store, canary, stage)
         watch = rollback_watch.read_stored(self._store, canary, self._clock.now())
         earlier = self._measured.get(canary.ref)
         await self._forget(canary.ref)
@@ -476,9 +485,7 @@ class RequestMonitor:
         before, was_failing = self.verdict(canary), self.finding(canary) is not None
         measured.state = release.judge(measured.state, self._describe(canary, measured, stage))
         at = self._clock.now()
-        self._neighborhood.note(
-            canary.ref, measured, at, lambda: _situation.has_open_page(self._store, canary, stage, at)
-        )
+        self._neighborhood.note(canary.ref, measured, at, lambda: has_open_page(self._store, canary, stage, at))
         if stage is Stage.ANALYSIS:
             now = asyncio.get_running_loop().time()
             measured.judge_freshness(self._timing.interval, now, acts=self.acts_on(canary))
@@ -497,8 +504,8 @@ class RequestMonitor:
             limits=self.limits(canary),
             stage=stage,
             acts=self.acts_on(canary),
-            has_pods=_situation.has_pods(self._store, canary, measured.sampler.reader),
-            template=_situation.read_template(self._store, canary),
+            has_pods=has_pods(self._store, canary, measured.sampler.reader),
+            template=read_template(self._store, canary),
             awaits_weight=measured.weight == 0,
             bake_ends_at=self._snapshots.bake_ends_at(canary) if stage is Stage.BAKE else None,
             looks=measured.sampler.look(canary),
@@ -506,12 +513,12 @@ class RequestMonitor:
         if stage is Stage.ANALYSIS:
             if self._follows_service(canary):
                 situation = situation._replace(others=self._neighborhood.describe(canary.ref))
-            return _situation.add_analysis(situation, self._store, canary, measured.sampler.reader, measured.state)
+            return add_analysis(situation, self._store, canary, measured.sampler.reader, measured.state)
         rollback = self._snapshots.active_rollback(canary, self._states.get(canary.ref))
         stable = self._store.stable_workload(canary)
         earlier_pods = count_earlier_pods(canary, stable)
         situation = situation._replace(is_rolled_back=rollback is not None, earlier_pods=earlier_pods)
-        return _situation.add_promotion(situation, measured.sampler.reader, stable)
+        return add_promotion(situation, measured.sampler.reader, stable)
 
     def _report(self, canary: Canary, measured: Followed) -> None:
         """For ``pullback status``, notices and the next leader, which read the record of the revision."""

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from daemon.model.field_owner import FieldOwner
 from daemon.model.route import PatchOperation, RouteRef
-from daemon.util.parsing import text as texts
 from daemon.util.parsing.pointers import split_pointer
+from daemon.util.parsing.text import to_single_line
 
 _MAX_CHANGES = 6
 _MAX_VALUE_LENGTH = 120
@@ -25,7 +25,7 @@ class Commit:
     advice: str
 
     def __str__(self) -> str:
-        return texts.to_single_line(f"{self.owner.describe(self.change)}; {self.advice}")
+        return to_single_line(f"{self.owner.describe(self.change)}; {self.advice}")
 
 
 def plan_template(owner: FieldOwner, change: str, images: Iterable[str]) -> Commit:

@@ -12,8 +12,7 @@ from aiohttp import web
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import AlertAnswer, GroupAnswer
 from daemon.model.gate import SHORT_WEBHOOK_PATHS, FlaggerWebhook, RejectedWebhook, WebhookType
-from daemon.monitoring.alertmanager import alerts as alertmanager
-from daemon.monitoring.alertmanager.alerts import BadRequestError
+from daemon.monitoring.alertmanager.alerts import BadRequestError, describe_validation_error, parse_webhook
 from daemon.server import authentication
 from daemon.server.connections import Connections
 from daemon.server.dependencies import ServerDependencies, ServerLimits
@@ -50,7 +49,7 @@ class Webhooks:
         self._connections.mark_authenticated(request.transport)
         body = await self._read_body(request, self._limits.body)
         try:
-            group = alertmanager.parse_webhook(body)
+            group = parse_webhook(body)
         except BadRequestError as problem:
             self._dependencies.observer.request_refused("/webhooks/alertmanager", str(problem))
             return _error_response(400, str(problem))
@@ -128,7 +127,7 @@ def parse_flagger_webhook(kind: WebhookType, body: bytes) -> FlaggerWebhook:
     try:
         payload = _FlaggerPayload.model_validate_json(body)
     except pydantic.ValidationError as error:
-        raise BadRequestError(alertmanager.describe_validation_error(error)) from error
+        raise BadRequestError(describe_validation_error(error)) from error
     ref = CanaryRef(payload.namespace, payload.name)
     return FlaggerWebhook(kind, ref, payload.phase, payload.checksum, payload.metadata or {})
 

@@ -15,8 +15,8 @@ import yaml
 
 from daemon import settings
 from daemon.cluster.policy import discovery
-from daemon.kubernetes.flagger import canary as flagger
-from daemon.model import annotations as model_annotations
+from daemon.kubernetes.flagger.canary import COUNTED_WEBHOOKS, build_webhooks
+from daemon.model.annotations import PROFILE
 from daemon.model.gate import WebhookType
 from daemon.model.route import CanaryBackends, Route, RouteStatus, percent
 from daemon.sandbox.kubernetes_api.schemas import prune, validation_errors
@@ -116,8 +116,8 @@ def test_every_object_is_one_that_the_api_server_takes_and_leaves_as_it_is(docum
 
 def test_every_hook_of_flaggers_asks_its_own_path_with_the_password() -> None:
     hooks = canary()["spec"]["analysis"]["webhooks"]
-    assert hooks == flagger.build_webhooks("http://pullback.pullback", "shop", "PASSWORD")
-    assert {hook["type"] for hook in hooks} == {kind.value for kind in WebhookType} - flagger.COUNTED_WEBHOOKS
+    assert hooks == build_webhooks("http://pullback.pullback", "shop", "PASSWORD")
+    assert {hook["type"] for hook in hooks} == {kind.value for kind in WebhookType} - COUNTED_WEBHOOKS
     assert len({hook["name"] for hook in hooks}) == len(hooks)
     for hook in hooks:
         url = urllib.parse.urlsplit(hook["url"])
@@ -128,7 +128,7 @@ def test_every_hook_of_flaggers_asks_its_own_path_with_the_password() -> None:
 
 
 def every_hook() -> list[dict[str, str]]:
-    return flagger.build_webhooks("http://pullback.pullback", "shop", "PASSWORD", with_counted=True)
+    return build_webhooks("http://pullback.pullback", "shop", "PASSWORD", with_counted=True)
 
 
 def test_a_tick_of_all_hooks_at_their_slowest_is_shorter_than_the_interval() -> None:
@@ -333,9 +333,9 @@ def test_every_annotation_that_people_may_write_on_a_route_is_shown() -> None:
     (shown,) = [one for one in told if one]
     assert set(shown) == {
         CANARY_ANNOTATION, STABLE_ANNOTATION, discovery.WORKLOAD_ANNOTATION, discovery.STABLE_WORKLOAD_ANNOTATION,
-        model_annotations.PROFILE, discovery.STAGE_DRIVER_ANNOTATION,
+        PROFILE, discovery.STAGE_DRIVER_ANNOTATION,
     }  # fmt: skip
-    assert shown[model_annotations.PROFILE] in Settings().profiles
+    assert shown[PROFILE] in Settings().profiles
 
 
 # -- Argo Rollouts

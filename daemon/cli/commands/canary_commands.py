@@ -13,7 +13,7 @@ from daemon.cli import arguments, cluster, gitops, seen_version
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.cli.commands.full_promotion import FullPromotion
 from daemon.cli.output import terminal
-from daemon.follow_ups.helm import policy as helm_follow_up
+from daemon.follow_ups.helm import policy
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations
@@ -245,7 +245,7 @@ async def _promote(
 
         change, canary = await cluster.change_annotations(client, plan)
         assert change.reading is not None  # noqa: S101 - ``plan`` sets it
-        if warning := helm_follow_up.describe_client_side_apply(change.reading.view.store.own_routes(canary)):
+        if warning := policy.describe_client_side_apply(change.reading.view.store.own_routes(canary)):
             terminal.print_warning(warning)
         return _describe_promotion(change.reading, change.reading.describe(canary)) | {
             "changed": bool(change.annotations), "resumed": annotations.PAUSED in change.annotations,

@@ -10,7 +10,7 @@ from daemon import settings
 from daemon.cli import arguments, cluster, parser
 from daemon.cli.output import terminal
 from daemon.cli.output.terminal import ProgressLine
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.model.resources import Resource
 from daemon.server.authentication import WebhookAuthenticator, webhook_password
 from daemon.settings import Settings
@@ -73,7 +73,7 @@ def run_hooks(options: argparse.Namespace) -> int:
     password = _read_password_from_files(settings, options.namespace, options.secret_file)
     if password is None:
         password = webhook_password(asyncio.run(_read_secret(settings, options.secret)), options.namespace)
-    webhooks = flagger.build_webhooks(options.url, options.namespace, password, with_counted=options.all)
+    webhooks = build_webhooks(options.url, options.namespace, password, with_counted=options.all)
     document = yaml_writer.dump(webhooks, sort_keys=False, width=1000)
     sys.stdout.write(_HEADER.format(namespace=options.namespace) + document)
     return 0

@@ -32,8 +32,8 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.git_changes import Commit
 from daemon.model.resources import CONFIG_MAPS
 from daemon.model.route import list_zero_patches
-from daemon.oncall.actions import owners as _owners
 from daemon.oncall.actions import user_actions
+from daemon.oncall.actions.owners import add_warnings, find_pause_commits, find_release_commits, find_weight_commits
 from daemon.oncall.status.policy.trust import DoubtKind
 from daemon.oncall.status.query_service import CanaryStatus, QueryService
 from daemon.release.enforcement.policy import holds
@@ -149,7 +149,7 @@ class DashboardActions:
         if action in _BY_DAEMON and self._is_daemon_stopped():
             effect = "No daemon runs, so this takes effect only when one starts."
             effect += f" To set the canary to 0% now: {pullback_command('plan', asked.ref)}" if weights else ""
-        return Preview(_owners.add_warnings(effect, commits), changes, _command(action, asked), weights)
+        return Preview(add_warnings(effect, commits), changes, _command(action, asked), weights)
 
     async def _find_commits(self, action: str, canary: Canary, asked: ActionRequest) -> Sequence[Commit]:
         """What the command says about Argo CD and Flux before it writes."""
@@ -158,10 +158,10 @@ class DashboardActions:
         async with cluster.connect(self._settings) as client:
             owners, store = build_owners(self._settings, client), self._view.store
             if action == "promote":
-                return gitops.require_lasting(await _owners.find_weight_commits(owners, store, canary, asked.weight))
+                return gitops.require_lasting(await find_weight_commits(owners, store, canary, asked.weight))
             if action == "release":
-                return await _owners.find_release_commits(owners, store, canary)
-            return await _owners.find_pause_commits(owners, canary)
+                return await find_release_commits(owners, store, canary)
+            return await find_pause_commits(owners, canary)
 
     def _zeroed_weights(self, status: CanaryStatus) -> tuple[str, ...]:
         patches = list_zero_patches(self._view.snapshots.route_statuses(status.canary))
@@ -233,7 +233,7 @@ class DashboardActions:
         workload, template = plan.state.workload, plan.choice.template
         images = {"before": list(workload.all_images), "after": list(template.images)}
         commits = await gitops.find_revert_commits(self._settings, plan)
-        effect = _owners.add_warnings(f"The last good version comes back: {plan.choice.evidence}.", commits)
+        effect = add_warnings(f"The last good version comes back: {plan.choice.evidence}.", commits)
         effect += "".join(f" The revert {line}." for line in plan.restoration.describe())
         return Preview(effect, {f"pod template of {workload.name}": images}, command)
 

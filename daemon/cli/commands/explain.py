@@ -18,8 +18,8 @@ from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.resources import Resource
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
 from daemon.model.route import list_zero_patches
-from daemon.monitoring.alertmanager import alerts as alertmanager
 from daemon.monitoring.alertmanager.alert_delivery import describe_not_given
+from daemon.monitoring.alertmanager.alerts import BadRequestError, parse_saved_alerts
 from daemon.rollback.policy import evaluation, messages, preconditions
 from daemon.settings import Settings
 from daemon.traffic.controllers.kinds import controller_of
@@ -42,12 +42,12 @@ def run_explain(options: argparse.Namespace) -> int:
 
 def _read_payload(path: pathlib.Path) -> AlertGroup:
     try:
-        return alertmanager.parse_saved_alerts(path.read_text("utf-8-sig"))
+        return parse_saved_alerts(path.read_text("utf-8-sig"))
     except OSError as error:
         raise errors.ConfigurationError(f"{path}: {error.strerror}") from error
     except UnicodeDecodeError as error:
         raise errors.PullbackError(f"{path}: {error}; save it as UTF-8") from error
-    except alertmanager.BadRequestError as error:
+    except BadRequestError as error:
         expected = "expected the JSON of Alertmanager's /api/v2/alerts, or the body of its webhook"
         raise errors.PullbackError(f"{path}: {error}; {expected}") from error
 

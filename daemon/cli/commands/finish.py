@@ -22,7 +22,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations, steps
 from daemon.model.canary import Canary, CanaryRef
 from daemon.oncall.actions import user_actions
-from daemon.release.stage_driver import policy as stage_plan
+from daemon.release.stage_driver import policy
 from daemon.revert.clients import KubernetesRevertClient
 from daemon.settings import Settings
 from daemon.traffic.ownership import USER
@@ -38,8 +38,8 @@ class FinishProgress:
     """The canary, and the next step to finish its release."""
 
     canary: Canary
-    scene: stage_plan.FinishInput
-    step: stage_plan.FinishStep
+    scene: policy.FinishInput
+    step: policy.FinishStep
 
     @property
     def has_begun(self) -> bool:
@@ -175,7 +175,7 @@ async def _read_progress(settings: Settings, client: KubernetesClient, ref: Cana
     gate_service = cluster.build_gate_service(view, settings)
     task = gates.build_finish_task(settings, dependencies, view, client, gate_service)
     scene = task.build_input(canary)
-    return FinishProgress(canary, scene, stage_plan.plan_finish(scene))
+    return FinishProgress(canary, scene, policy.plan_finish(scene))
 
 
 def _describe_pods(progress: FinishProgress) -> str:

@@ -15,7 +15,7 @@ from daemon.cli.output.terminal import ProgressLine
 from daemon.cluster.policy.standstill import awaits_release
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import ANALYSIS_SKIPPED, read_canary, write_skipped_analysis
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SkippedAnalysis
 from daemon.model.resources import CANARIES, DEPLOYMENT
@@ -151,10 +151,10 @@ class FullPromotion:
         skipped = SkippedAnalysis(workload.template_hash if workload else "", now, (("skipAnalysis", None),))
         metadata = {
             "resourceVersion": canary.resource_version,
-            "annotations": {flagger.ANALYSIS_SKIPPED: flagger.write_skipped_analysis(skipped)},
+            "annotations": {ANALYSIS_SKIPPED: write_skipped_analysis(skipped)},
         }
         body = {"metadata": metadata, "spec": {"skipAnalysis": True}}
-        return flagger.read_canary(await self.client.merge(USER, CANARIES, self.ref.namespace, self.ref.name, body))
+        return read_canary(await self.client.merge(USER, CANARIES, self.ref.namespace, self.ref.name, body))
 
     async def _restore_analysis(self, skipping: Canary) -> None:
         async def attempt() -> None:

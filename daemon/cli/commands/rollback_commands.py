@@ -25,8 +25,7 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import Reason, without_reason
 from daemon.model.overrule import JudgedVersion
 from daemon.model.rollback import NewRollback, Rollback, RollbackPhase, Trigger
-from daemon.oncall.actions import clients as user_client
-from daemon.oncall.actions import user_actions
+from daemon.oncall.actions import clients, user_actions
 from daemon.oncall.status import query_service
 from daemon.rollback.policy import preconditions
 from daemon.rollback.policy.rollback_records import next_record_name
@@ -262,7 +261,7 @@ async def _mark_released(
         return latest
     if latest.trigger is Trigger.DETECTION and latest.judged is None:
         latest = dataclasses.replace(latest, judged=_identify(view, latest))
-    return await user_client.request_release(client, latest, user, reason)
+    return await clients.request_release(client, latest, user, reason)
 
 
 def _identify(view: ClusterView, rollback: Rollback) -> JudgedVersion | None:

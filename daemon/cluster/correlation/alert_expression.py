@@ -16,17 +16,17 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 
 from daemon.cluster.correlation import canary_index, controller_state
 from daemon.cluster.correlation import constants as _constants
-from daemon.cluster.correlation import pod_labels as _pod_labels
 from daemon.cluster.correlation import roles as _roles
 from daemon.cluster.correlation.alert_labels import Kind, Subject
 from daemon.cluster.correlation.canary_identity import SAME_NAMES, CanaryIdentity, Side
 from daemon.cluster.correlation.canary_index import CanaryIndex, CorrelationResult
+from daemon.cluster.correlation.pod_labels import read_value
 from daemon.cluster.correlation.sides import Exactness
 from daemon.cluster.correlation.versions import ALERT_VERSION_LABELS, UNKNOWN_VALUES, without_prefix
 from daemon.model.alert import DefaultMode
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Reason
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql import syntax
 from daemon.monitoring.promql.syntax import Aggregation, Binary, Call, Expression, LabelMatcher, Selector, Subquery
 from daemon.util.parsing.patterns import Pattern
 
@@ -185,12 +185,12 @@ def _list_selectors(generator_url: str) -> list[Selector]:
         expression = read_expression(generator_url)
     except ValueError:
         return []
-    return [] if expression is None else promql_syntax.list_selectors(expression)
+    return [] if expression is None else syntax.list_selectors(expression)
 
 
 @functools.lru_cache(maxsize=32)
 def _parse(quoted: str) -> Expression:
-    return promql_syntax.parse(urllib.parse.unquote_plus(quoted), checks_patterns=False)
+    return syntax.parse(urllib.parse.unquote_plus(quoted), checks_patterns=False)
 
 
 @dataclasses.dataclass(slots=True)
@@ -240,7 +240,7 @@ class _Search:
         """``errors * on (pod) kube_pod_labels{label_role="canary"}`` has only the errors of the canary."""
         if binary.operator not in {"*", "and"} or binary.matching != "on" or "pod" not in binary.labels:
             return ()
-        nodes = list(promql_syntax.iterate_nodes(binary))
+        nodes = list(syntax.iterate_nodes(binary))
         self._spend(len(nodes))
         joins = [node for node in nodes if isinstance(node, Selector) and node.metric == "kube_pod_labels"]
         if len(joins) != 1:
@@ -249,7 +249,7 @@ class _Search:
 
     def _find_join(self, binary: Binary) -> tuple[LabelMatcher, ...]:
         """The namespaces to which the right operand limits the left one."""
-        for node in promql_syntax.iterate_nodes(binary.right) if binary.operator != "or" else ():
+        for node in syntax.iterate_nodes(binary.right) if binary.operator != "or" else ():
             self._spend(1)
             if isinstance(node, Selector) and (found := self._list_namespace_matchers(node)):
                 if binary.operator != "unless":
@@ -351,7 +351,7 @@ class _Search:
         has_pods = value in self.index.pod_labels.values(result.namespace, label)
         if not has_pods and self._points_at(identity, subject, patterns):
             return found
-        own = _pod_labels.read_value(identity.pod_labels, label)
+        own = read_value(identity.pod_labels, label)
         return dataclasses.replace(found, other_owner=f'{stated}, but the pods of {identity.ref} have "{own}"')
 
     def _keep_own_pods(
@@ -361,7 +361,7 @@ class _Search:
         fitting, foreign = self.index.keep_own_pods(active, subject, selected)
         owners = self.index.pod_labels.list_owners(subject, selected)
         pods = (self.index.identity(ref).pod_labels for ref in fitting)
-        if not owners or any(_pod_labels.read_value(one, label) == owners[label] for one in pods for label in owners):
+        if not owners or any(read_value(one, label) == owners[label] for one in pods for label in owners):
             return fitting, foreign
         others = {label: value for label, value in subject.own_labels.items() if label not in owners}
         return self.index.keep_own_pods(active, dataclasses.replace(subject, own_labels=others), selected)
@@ -391,7 +391,7 @@ class _Search:
         label, reader = matcher.label, self.index.reader
         if matcher.operator != "=~" or reader.kind(label) or not reader.can_describe_pods(label):
             return False
-        if _pod_labels.read_value(identity.pod_labels, label):
+        if read_value(identity.pod_labels, label):
             return False
         others = self.index.pod_labels.values(namespace, label)
         return any(self._matches(matcher, value) for value in others) and not self._matches(matcher, "")
@@ -400,13 +400,13 @@ class _Search:
         """Whether a matcher other than an equality can select the canary pods, or the stable ones."""
         kind, is_negative = self.index.reader.kind(matcher.label), matcher.operator.startswith("!")
         self._spend(1 if kind is None else _NAMES_COST)
-        own = _pod_labels.read_value(identity.pod_labels, matcher.label)
+        own = read_value(identity.pod_labels, matcher.label)
         roles = {self.index.reader.role(matcher.label, word) for word in matcher.value.strip("^()$").split("|")}
         if None not in roles and (is_negative or _roles.Role.CANARY not in roles) and not own:
             # track!="canary" and track=~"stable|primary" mean stable, also if a relabeling adds the label.
             return ((_roles.Role.STABLE if stable else _roles.Role.CANARY) in roles) != is_negative
         if kind is not None and self.index.reader.role(matcher.label, own):
-            other = _pod_labels.read_value(identity.stable_labels, matcher.label)
+            other = read_value(identity.stable_labels, matcher.label)
             if (fits_canary := self._matches(matcher, own)) != self._matches(matcher, other):
                 return fits_canary != stable
         if self.index.reader.is_namespace(matcher.label):
@@ -479,7 +479,7 @@ def _combine(operator: str, left: CorrelationResult, right: CorrelationResult) -
     """The left operand is the measurement. The right one is a condition, a total, or a version to compare with."""
     if operator == "unless" or right.names_nothing:
         return left
-    is_comparison = operator in promql_syntax.COMPARISONS or operator in {"-", "/"}
+    is_comparison = operator in syntax.COMPARISONS or operator in {"-", "/"}
     if left.names_nothing:
         return left if is_comparison and right.reason in _OTHER_PODS else right
     if operator == "and" or left.ref == right.ref:

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 from daemon.cluster.store import Store
 from daemon.detection.coverage.policy import delivery as _delivery
-from daemon.detection.coverage.policy import rules as _rules
+from daemon.detection.coverage.policy.rules import LoadedRules, RuleExamination, Series, read_rules
 from daemon.kubernetes.access_review import is_allowed
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.status_fields import read_list, read_mapping, read_text
@@ -87,9 +87,7 @@ class AlertSignal:
         if self.lacks_grpc_status(canary):
             return Link(False, "no alert rule can tell whether its gRPC calls succeed")
         rules = await self.cache.get("rules", functools.partial(self._read_rules, api))
-        examination = await asyncio.to_thread(
-            _rules.RuleExamination, canary, rules, self.labels, has_traffic=has_traffic
-        )
+        examination = await asyncio.to_thread(RuleExamination, canary, rules, self.labels, has_traffic=has_traffic)
         series = []
         for query in examination.queries:
             series += await self.cache.get(query, functools.partial(_read_series, api, query))
@@ -112,13 +110,11 @@ class AlertSignal:
         # The check has seen only that the rule reads failures.
         return link._replace(coverage=Coverage(frozenset({Fault.ERRORS}))) if link.holds else link
 
-    async def _read_rules(self, api: PrometheusApi) -> _rules.LoadedRules:
+    async def _read_rules(self, api: PrometheusApi) -> LoadedRules:
         answer = await api.send("GET", "rules", {"exclude_alerts": "true"}, _MAX_RULE_BYTES)
         if answer.status != 200:
             raise errors.Unavailable(f"{api.name} does not show its rules: HTTP {answer.status}")
-        return await asyncio.to_thread(
-            lambda: _rules.read_rules(read_mapping(answer.json(api.name), "data"), self.policy)
-        )
+        return await asyncio.to_thread(lambda: read_rules(read_mapping(answer.json(api.name), "data"), self.policy))
 
     async def _read_delivery(self, api: PrometheusApi, config: Any) -> _delivery.Delivery:
         targets = await _read_if_shown(api, "alertmanagers")
@@ -146,7 +142,7 @@ async def _read_if_shown(api: PrometheusApi, path: str) -> Mapping[str, Any]:
     return read_mapping(answer.json(api.name), "data") if answer.status == 200 else {}
 
 
-async def _read_series(api: PrometheusApi, query: str) -> list[_rules.Series]:
+async def _read_series(api: PrometheusApi, query: str) -> list[Series]:
     try:
         data = await api.read("POST", "query", {"query": query})
         return [(one["metric"], float(one["value"][1])) for one in data["result"]]

@@ -6,7 +6,12 @@ import math
 from typing import NamedTuple
 
 from daemon.detection.policy.pods.states import judge_pods
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import (
+    can_be_one_busy_pod,
+    describe_harmless,
+    describe_waits,
+    find_far_slower,
+)
 from daemon.detection.policy.requests.harm import Sign
 from daemon.detection.policy.requests.harm_run import Level
 from daemon.detection.policy.rules import RuleName
@@ -99,7 +104,7 @@ def _is_only_difference(sign: Sign) -> bool:
 
 def _can_be_bad_moment(sign: Sign, sources: Sources) -> bool:
     """A quiet canary gets away with such harm, and users lose little while it gets the time to end."""
-    return sign.is_mild and detection.can_be_one_busy_pod(sources.requests)
+    return sign.is_mild and can_be_one_busy_pod(sources.requests)
 
 
 def _age(strike: Strike, moment: Moment) -> float:
@@ -139,7 +144,7 @@ def _find_final_harm(
     if again is not None or len(strikes) == 1:
         return again if since_cut >= 0 or not moment.can_cut else None
     # Silence proves nothing. The requests that the canary had at the second strike tell what it was.
-    waits = "" if sources.is_fix else detection.describe_waits(sources.requests, limits)
+    waits = "" if sources.is_fix else describe_waits(sources.requests, limits)
     if waits and age < limits.strike_duration and not moment.weight:
         return Sign(waits, Level.LASTING, rule=RuleName.SILENCE)
     return _find_relapse([one for one in clear if waits or not one.is_unproved], sources, limits, age)
@@ -165,7 +170,7 @@ def _bound_holds(
     if different < limits.longest_hold:
         holding += differences
     elif any(one.is_latency for one in differences) and not sources.problem:
-        holding += detection.find_far_slower(sources.requests, limits)
+        holding += find_far_slower(sources.requests, limits)
     verdict = combine(by_pods, sorted(holding, key=lambda one: -one.level), sources, limits)
     if verdict.state is VerdictState.SUSPECT:
         is_long = suspected >= _NOTICE_SECONDS and bool(suspicions)
@@ -181,7 +186,7 @@ def _bound_holds(
         verdict = dataclasses.replace(
             verdict, state=state, evidence=evidence, is_lasting=True, awaits_evidence=awaits, rule=signs[0].rule
         )
-    elif verdict.state is VerdictState.HEALTHY and (note := detection.describe_harmless(sources.requests, limits)):
+    elif verdict.state is VerdictState.HEALTHY and (note := describe_harmless(sources.requests, limits)):
         verdict = dataclasses.replace(verdict, evidence=note, is_lasting=True)
     suspected = min(max(0.0, suspected), _SUSPICION_SECONDS + _NOTICE_SECONDS)
     return dataclasses.replace(

@@ -18,9 +18,8 @@ from daemon.detection.policy import replacement as _replacement
 from daemon.detection.policy.pods import first_crash
 from daemon.detection.policy.pods.baseline import find_dying_pods
 from daemon.detection.policy.pods.states import PodHistory, PodObservation
-from daemon.detection.policy.requests import comparison as detection
 from daemon.detection.policy.requests import silent_canary
-from daemon.detection.policy.requests.comparison import Comparison
+from daemon.detection.policy.requests.comparison import Comparison, add_interval
 from daemon.detection.policy.requests.harm import FAILS_FAR_MORE, Harms, Sign
 from daemon.detection.policy.requests.no_answer import NoAnswer
 from daemon.detection.policy.requests.sequential import Counts
@@ -289,7 +288,7 @@ def has_switched(before: ReleaseMemory, after: ReleaseMemory) -> bool:
 
 def add(state: ReleaseState, sample: Sample, limits: DetectionLimits, at: datetime.datetime) -> ReleaseState:
     if (interval := sample.interval) is not None:
-        requests = detection.add_interval(
+        requests = add_interval(
             state.requests,
             interval.canary,
             interval.stable,

@@ -3,7 +3,7 @@
 import dataclasses
 
 from daemon.detection.policy.pods.states import PodHistory
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests import comparison
 from daemon.detection.policy.requests.comparison import Comparison
 from daemon.detection.policy.requests.harm import Sign
 from daemon.detection.policy.requests.harm_run import Level
@@ -38,7 +38,7 @@ def find_signs(sources: Sources, limits: DetectionLimits) -> list[Sign]:
     """The strongest first. A failed read ends none of them."""
     signs = []
     if sources.has_traffic:
-        signs = detection.find_signs(sources.requests, limits)
+        signs = comparison.find_signs(sources.requests, limits)
         signs += () if sources.awaits_weight else sources.requests.harms.find_untested(limits)
         if sources.problem and sources.is_silent:
             # No new request can end a sign, so time alone must not turn it into a further strike or a rollback.
@@ -63,23 +63,23 @@ def combine(
     requests = sources.requests
     if not sources.has_traffic:
         return CanaryVerdict(VerdictState.UNKNOWN, sources.problem or "no route sends requests to the canary")
-    undecided = detection.describe_undecided(requests, limits)
+    undecided = comparison.describe_undecided(requests, limits)
     awaits = bool(undecided)
-    if not sources.problem and (unreached := detection.describe_unreached(requests)):
+    if not sources.problem and (unreached := comparison.describe_unreached(requests)):
         return CanaryVerdict(VerdictState.UNKNOWN, unreached, is_lasting=True, awaits_evidence=awaits)
     if (reason := sources.problem or _explain_ignorance(requests)) or not requests.seconds:
         return CanaryVerdict(VerdictState.UNKNOWN, reason, awaits_evidence=awaits)
     if awaits:
         evidence = f"{undecided}; these are too few requests for a decision"
         return CanaryVerdict(VerdictState.UNKNOWN, evidence, awaits_evidence=True)
-    return CanaryVerdict(VerdictState.HEALTHY, detection.describe_health(requests, limits))
+    return CanaryVerdict(VerdictState.HEALTHY, comparison.describe_health(requests, limits))
 
 
 def _explain_ignorance(requests: Comparison) -> str:
     if requests.total.canary < JUDGED_REQUESTS and requests.seconds:
         count = f"fewer than {JUDGED_REQUESTS} requests" if requests.total.canary else "no request"
         return f"the canary has completed {count}"
-    if unclear := detection.describe_unclear(requests):
+    if unclear := comparison.describe_unclear(requests):
         return unclear
     if 2 * requests.total.canary_failed > requests.total.canary:
         return "most requests have failed, also on stable"

@@ -12,9 +12,18 @@ from typing import Any, NamedTuple, TypeVar
 
 from daemon.cluster.burst import AlertBurst
 from daemon.detection.followed import Followed
-from daemon.detection.policy.pacing import pace as _pace
 from daemon.detection.policy.pacing.budget import Budget, Pause, Request, UnitCost
-from daemon.detection.policy.pacing.pace import Crowd, Demand, Pace, Role
+from daemon.detection.policy.pacing.pace import (
+    FEW_SERVICES,
+    Crowd,
+    Demand,
+    Pace,
+    Role,
+    find_gateway_pause,
+    find_pace,
+    find_share,
+    reduce_share,
+)
 from daemon.detection.policy.pacing.read_cost import ReadCost
 from daemon.detection.sampling.cpu_meter import CpuMeter
 from daemon.detection.sampling.gateway_reader import GatewayReader
@@ -108,12 +117,12 @@ class Scheduler:
 
     @property
     def _share(self) -> float:
-        return _pace.reduce_share(_pace.find_share(self._crowd, self._cpu_share), self._meter.stretch)
+        return reduce_share(find_share(self._crowd, self._cpu_share), self._meter.stretch)
 
     @property
     def is_busy(self) -> bool:
         """Whether many services leave no time for reads that can wait."""
-        return len(self._turns) > _pace.FEW_SERVICES and self._budget.spare <= self._meter.seconds
+        return len(self._turns) > FEW_SERVICES and self._budget.spare <= self._meter.seconds
 
     def has_release(self, namespace: str) -> bool:
         """One on which the detection acts."""
@@ -124,7 +133,7 @@ class Scheduler:
     def plan(self, ref: CanaryRef, followed: Followed) -> None:
         """Adds a service, or adapts its pace to its state."""
         demand = followed.describe_demand(is_beside_release=self.has_release(ref.namespace))
-        pace = _pace.find_pace(demand, self._crowd, self._interval)
+        pace = find_pace(demand, self._crowd, self._interval)
         followed.sampler.list_every(pace.list_seconds)
         if (turns := self._turns.get(ref)) is None:
             self._turns[ref] = _Turns(followed, demand, pace, _now())
@@ -261,7 +270,7 @@ class Scheduler:
             await self._burst.wait()
             # The first round also learns the labels, so it says little about the next ones.
             cpu_seconds = min(cost.answers) if len(cost.answers) > 1 else 0.0
-            pause = _pace.find_gateway_pause(self._crowd, self._interval, cpu_seconds, self._share)
+            pause = find_gateway_pause(self._crowd, self._interval, cpu_seconds, self._share)
             pause = max(pause, gateways.pause)
             self._gateway_share = cpu_seconds / pause
             if self._turns and _now() >= gateways.round_began_at + pause:

@@ -13,7 +13,7 @@ from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy import empty_routes, revisions
 from daemon.cluster.record_updater import RecordUpdater
 from daemon.cluster.store import Store
-from daemon.follow_ups.cleanup import policy as cleanup_policy
+from daemon.follow_ups.cleanup import policy
 from daemon.model import protocols, steps
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Workload
 from daemon.model.field_owner import FieldOwner
@@ -126,13 +126,11 @@ class CleanupTask:
             # The end of a release pauses them until the next revision.
             self._without_paused_autoscalers.discard(ref)
             return False
-        return (
-            not any(map(cleanup_policy.has_paused_autoscalers, records)) and ref not in self._without_paused_autoscalers
-        )
+        return not any(map(policy.has_paused_autoscalers, records)) and ref not in self._without_paused_autoscalers
 
     async def _restore_without_record(self, ref: CanaryRef, leadership: Leadership) -> None:
         canary, records = self._store.canary(ref), self._store.records(ref)
-        if any(map(cleanup_policy.has_paused_autoscalers, records)):
+        if any(map(policy.has_paused_autoscalers, records)):
             self._without_paused_autoscalers.discard(ref)
         step = plan_orphan_restore(canary, records)
         if step is not None:
@@ -173,7 +171,7 @@ class CleanupTask:
     async def _clean_up(self, ref: CanaryRef, name: str, leadership: Leadership) -> float | None:
         for _ in range(_MAX_STEPS):
             record = self._store.record(ref, name)
-            if record is not None and cleanup_policy.needs_live_read(self._plan_from_cache(record)):
+            if record is not None and policy.needs_live_read(self._plan_from_cache(record)):
                 await self._live.read(ref)
                 record = self._store.record(ref, name)
             if record is None:
@@ -188,18 +186,18 @@ class CleanupTask:
         return _OBSERVE_SECONDS
 
     def _plan_from_cache(self, record: Rollback) -> cleanup_steps.CleanupStep:
-        return cleanup_policy.plan_cleanup(self._build_input(record))
+        return policy.plan_cleanup(self._build_input(record))
 
     async def _plan(self, record: Rollback) -> cleanup_steps.CleanupStep:
         """Lists the autoscalers only directly before a scale-down."""
         state = self._build_input(record)
-        step = cleanup_policy.plan_cleanup(state)
+        step = policy.plan_cleanup(state)
         if not isinstance(step, steps.ScaleCanaryToZero) or state.canary is None or state.canary.has_controller:
             return step
         if not state.shared_paths and (reason := await self._describe_returning_weight(state.canary)):
-            return cleanup_policy.plan_cleanup(dataclasses.replace(self._build_input(record), needed_pods=reason))
+            return policy.plan_cleanup(dataclasses.replace(self._build_input(record), needed_pods=reason))
         autoscalers = await self._workloads.list_autoscalers(step.workload)
-        return cleanup_policy.plan_cleanup(dataclasses.replace(self._build_input(record), scalers=autoscalers))
+        return policy.plan_cleanup(dataclasses.replace(self._build_input(record), scalers=autoscalers))
 
     async def _describe_returning_weight(self, canary: Canary) -> str:
         """Until Pullback has corrected a weight from Git, its requests need pods (invariant 9)."""
@@ -246,7 +244,7 @@ class CleanupTask:
             is_stable_empty=empty_routes.is_stable_empty(self._store.destinations(canary)),
             needed_pods=describe_needed_pods(statuses),
             raised_since=self._replicas_since.get(ref),
-            has_outage=cleanup_policy.has_outage(revision),
+            has_outage=policy.has_outage(revision),
             stable=self._store.stable_workload(canary),
             analysed_template=revision.template_hash if revision is not None else "",
         )

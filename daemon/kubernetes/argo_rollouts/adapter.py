@@ -9,12 +9,20 @@ from typing import Any
 
 from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
 from daemon.kubernetes.argo_rollouts import argo_steps
-from daemon.kubernetes.argo_rollouts import rollout as argo_rollouts
+from daemon.kubernetes.argo_rollouts.rollout import (
+    ReplicaSet,
+    Rollout,
+    build_canary,
+    find_destination_rule,
+    parse_rollout,
+    read_control_fields,
+    read_replica_set,
+)
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.workloads import deployments
 from daemon.kubernetes.workloads.deployments import read_max_unavailable
 from daemon.kubernetes.workloads.pod_templates import list_templates
-from daemon.model import annotations as model_annotations
+from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, SERVICES, Resource
 from daemon.model.revision import PodTemplate, RevertState
@@ -32,10 +40,10 @@ misses a request that has arrived in between."""
 _PASS_SECONDS = 0.2
 """The usual time in which Argo Rollouts ends a pass."""
 _PAUSE_ANNOTATIONS = (
-    model_annotations.PAUSED,
-    model_annotations.PAUSED_BY,
-    model_annotations.PAUSED_REASON,
-    model_annotations.HOLD,
+    annotations.PAUSED,
+    annotations.PAUSED_BY,
+    annotations.PAUSED_REASON,
+    annotations.HOLD,
 )
 _END_PAUSE: Json = {"metadata": {"annotations": dict.fromkeys(_PAUSE_ANNOTATIONS)}, "spec": {"paused": None}}
 _PROMOTE = (PatchOperation("add", "/status/promoteFull", value=True),)
@@ -60,22 +68,22 @@ class RolloutReader:
 
     def __init__(self, find_subsets: SubsetLookup) -> None:
         self._find_subsets = find_subsets
-        self._rollouts: dict[CanaryRef, argo_rollouts.Rollout] = {}
+        self._rollouts: dict[CanaryRef, Rollout] = {}
         self._rules: dict[CanaryRef, _Key] = {}
         self._by_rule: dict[_Key, dict[CanaryRef, None]] = {}
-        self._replica_sets: dict[_Key, argo_rollouts.ReplicaSet] = {}
-        self._by_rollout: dict[CanaryRef, dict[str, argo_rollouts.ReplicaSet]] = {}
+        self._replica_sets: dict[_Key, ReplicaSet] = {}
+        self._by_rollout: dict[CanaryRef, dict[str, ReplicaSet]] = {}
         """By revision."""
 
     def put(self, resource: Resource, document: Json) -> Sequence[CanaryRef]:
         key = document["metadata"].get("namespace", ""), document["metadata"]["name"]
-        parsed = (argo_rollouts.parse_rollout if resource == ROLLOUTS else argo_rollouts.read_replica_set)(document)
+        parsed = (parse_rollout if resource == ROLLOUTS else read_replica_set)(document)
         changed = self.drop(resource, *key)
-        if isinstance(parsed, argo_rollouts.ReplicaSet):
+        if isinstance(parsed, ReplicaSet):
             self._replica_sets[key] = self._by_rollout.setdefault(parsed.rollout, {})[parsed.revision] = parsed
             return tuple({*changed, parsed.rollout})
         if parsed is not None:
-            ref, rule = parsed.canary.ref, argo_rollouts.find_destination_rule(document)
+            ref, rule = parsed.canary.ref, find_destination_rule(document)
             self._rollouts[ref] = parsed
             if rule is not None:
                 self._rules[ref] = rule
@@ -100,7 +108,7 @@ class RolloutReader:
     def read(self, ref: CanaryRef) -> Canary | None:
         if ref not in self._rollouts:
             return None
-        return argo_rollouts.build_canary(self._rollouts[ref], self._find_subsets, self._by_rollout.get(ref, {}))
+        return build_canary(self._rollouts[ref], self._find_subsets, self._by_rollout.get(ref, {}))
 
 
 class ArgoRolloutsAdapter:
@@ -119,8 +127,8 @@ class ArgoRolloutsAdapter:
 
     def read_response(self, document: Json, current: Canary | None) -> Canary:
         """An abort belongs to its revision. With a late watch, the response can be about the next one."""
-        fields: dict[str, Any] = dict(argo_rollouts.read_control_fields(document))
-        rollout = argo_rollouts.parse_rollout(document)
+        fields: dict[str, Any] = dict(read_control_fields(document))
+        rollout = parse_rollout(document)
         if rollout is None or current is None:
             return update_known(document, current, **fields)
         if _has_moved_on(rollout, current):
@@ -175,7 +183,7 @@ class ArgoRolloutsAdapter:
             return await self._instruct(canary, _ABORT)
         except errors.Conflict:
             document = await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name)
-            if not _has_moved_on(argo_rollouts.parse_rollout(document), canary):
+            if not _has_moved_on(parse_rollout(document), canary):
                 raise
             return document  # nothing is left to abort, and the caller does not have to wait for its watch
 
@@ -203,7 +211,7 @@ class ArgoRolloutsAdapter:
 
     async def read_revert_state(self, canary: Canary) -> RevertState:
         document = await self._client.get(ROLLOUTS, canary.ref.namespace, canary.ref.name)
-        rollout = argo_rollouts.parse_rollout(document)
+        rollout = parse_rollout(document)
         if rollout is None:
             raise errors.NotFound(f"Rollout {canary.ref} no longer has a strategy")
         read, status = rollout.canary, rollout.status
@@ -227,7 +235,7 @@ class ArgoRolloutsAdapter:
     async def skip_analysis(self, canary: Canary, _template_hash: str, now: datetime.datetime) -> Canary:
         """The same as ``kubectl argo rollouts promote --full``."""
         if canary.freeze is not None:
-            await self._merge(canary, {"metadata": {"annotations": {model_annotations.FREEZE_PASSED: canary.release}}})
+            await self._merge(canary, {"metadata": {"annotations": {annotations.FREEZE_PASSED: canary.release}}})
         await self._instruct(canary, _PROMOTE)
         await self._repeat(canary, now.isoformat(timespec="seconds"))
         return canary
@@ -270,7 +278,7 @@ class ArgoRolloutsAdapter:
         return await self._client.merge(self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, body)
 
 
-def _has_moved_on(rollout: argo_rollouts.Rollout | None, known: Canary) -> bool:
+def _has_moved_on(rollout: Rollout | None, known: Canary) -> bool:
     """Whether Argo Rollouts has promoted the known revision, or has started another one."""
     found = known if rollout is None else rollout.canary
     return (found.revision, found.promoted_revision) != (known.revision, known.promoted_revision)

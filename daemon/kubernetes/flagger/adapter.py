@@ -7,7 +7,13 @@ from typing import Any
 
 from daemon.kubernetes.adapter import CanaryReader, History, Json, ObjectReader, SubsetLookup, release_own_fields
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import (
+    ANALYSIS_SKIPPED,
+    SKIP_ANALYSIS_FIELDS,
+    read_canary,
+    read_suspension,
+    write_skipped_analysis,
+)
 from daemon.kubernetes.flagger.writer import plan_suspension
 from daemon.kubernetes.workloads import deployments
 from daemon.kubernetes.workloads.deployments import read_max_unavailable
@@ -34,13 +40,13 @@ class FlaggerAdapter:
 
     @staticmethod
     def create_reader(_find_subsets: SubsetLookup) -> CanaryReader:
-        return ObjectReader(CANARIES, flagger.read_canary)
+        return ObjectReader(CANARIES, read_canary)
 
     def find_resource(self, _canary: Canary) -> Resource:
         return CANARIES
 
     def read_response(self, document: Json, _current: Canary | None) -> Canary:
-        return flagger.read_canary(document)
+        return read_canary(document)
 
     async def annotate(self, canary: Canary, metadata: Json) -> Json:
         ref = canary.ref
@@ -64,7 +70,7 @@ class FlaggerAdapter:
 
     async def read_revert_state(self, canary: Canary) -> RevertState:
         document = await self._client.get(CANARIES, canary.ref.namespace, canary.ref.name)
-        current = flagger.read_canary(document)
+        current = read_canary(document)
         target_document, stable_document = await self._read_deployments(current)
         target, stable = map(deployments.read_deployment, (target_document, stable_document))
         skips_analysis = bool(document["spec"].get("skipAnalysis"))
@@ -91,26 +97,26 @@ class FlaggerAdapter:
 
     async def skip_analysis(self, canary: Canary, template_hash: str, now: datetime.datetime) -> Canary:
         document = await self._client.get(CANARIES, canary.ref.namespace, canary.ref.name)
-        if flagger.read_suspension(document) is not None:
+        if read_suspension(document) is not None:
             # Otherwise the revert would take it for the team's, and bring it back at its end.
             ref, lifted = canary.ref, plan_suspension(document, None).as_json(document)
             document = await self._client.merge(self._actor, CANARIES, ref.namespace, ref.name, lifted)
-        previous = flagger.read_canary(document).analysis_skipped
+        previous = read_canary(document).analysis_skipped
         current = _read_analysis_fields(document)
         changes = {name: value for name, value in _SKIPPING.items() if bool(current.get(name)) != value}
         originals = {name: current.get(name) for name in changes} | dict(previous.originals if previous else ())
         skipped = SkippedAnalysis(template_hash, now, tuple(sorted(originals.items())))
-        return await self._write_analysis_fields(canary, document, changes, flagger.write_skipped_analysis(skipped))
+        return await self._write_analysis_fields(canary, document, changes, write_skipped_analysis(skipped))
 
     async def restore_analysis(self, canary: Canary) -> Canary:
         document = await self._client.get(CANARIES, canary.ref.namespace, canary.ref.name)
-        skipped = flagger.read_canary(document).analysis_skipped
+        skipped = read_canary(document).analysis_skipped
         if skipped is None:
-            return flagger.read_canary(document)
+            return read_canary(document)
         current = _read_analysis_fields(document)
         changes = {
             name: value for name, value in skipped.originals
-            if current.get(name) == flagger.SKIP_ANALYSIS_FIELDS[name]
+            if current.get(name) == SKIP_ANALYSIS_FIELDS[name]
         }  # fmt: skip
         restored = await self._write_analysis_fields(canary, document, changes, None)
         await release_own_fields(self._client, self._actor, CANARIES, canary.ref)
@@ -124,11 +130,11 @@ class FlaggerAdapter:
             spec["analysis"] = {"interval": fields["interval"]}
         metadata = {
             "resourceVersion": document["metadata"].get("resourceVersion"),
-            "annotations": {flagger.ANALYSIS_SKIPPED: annotation},
+            "annotations": {ANALYSIS_SKIPPED: annotation},
         }
         body, ref = {"metadata": metadata, "spec": spec}, canary.ref
         updated = await self._client.merge(self._actor, CANARIES, ref.namespace, ref.name, body)
-        return flagger.read_canary(updated)
+        return read_canary(updated)
 
 
 def _read_analysis_fields(document: Mapping[str, Any]) -> dict[str, Any]:

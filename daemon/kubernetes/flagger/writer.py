@@ -10,7 +10,15 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import (
+    FAILING_CHECKS,
+    SWITCHED,
+    WEBHOOKS_PATH,
+    list_with_lost_webhooks,
+    read_canary,
+    read_suspension,
+    read_switch,
+)
 from daemon.kubernetes.workloads import hand_over
 from daemon.model import suspension, webhook_copy
 from daemon.model.canary import Canary, CanaryRef
@@ -44,13 +52,13 @@ class Patch:
 
 def plan_suspension(document: _Json, wanted: Suspension | None) -> Patch:
     """Gives the present switch its original value, and sets the wanted one. A switch of another client stays."""
-    patch, present = Patch(), flagger.read_suspension(document)
+    patch, present = Patch(), read_suspension(document)
     if present is not None and present.switch is not None and present.is_in_force:
         patch.set_switch(present.switch, present.original)
     if wanted is not None and wanted.switch is not None:
         is_own = present is not None and present.is_in_force and present.switch is wanted.switch
-        original = present.original if present and is_own else flagger.read_switch(document, wanted.switch)
-        patch.set_switch(wanted.switch, flagger.SWITCHED[wanted.switch])
+        original = present.original if present and is_own else read_switch(document, wanted.switch)
+        patch.set_switch(wanted.switch, SWITCHED[wanted.switch])
         wanted = dataclasses.replace(wanted, original=original)
     patch.annotations[suspension.ANNOTATION] = wanted.dump() if wanted is not None else None
     return patch
@@ -76,12 +84,12 @@ class FlaggerWriter:
         before, patch = await conflicts.retry(attempt)
         if patch.analysis.get("webhooks"):
             # Without an owner, the list would keep a webhook that the team's next manifest no longer has.
-            await hand_over.to_earlier_owners(self.client, actor, CANARIES, before, *flagger.WEBHOOKS_PATH)
+            await hand_over.to_earlier_owners(self.client, actor, CANARIES, before, *WEBHOOKS_PATH)
         return await self.release_fields(ref)
 
     async def release_fields(self, ref: CanaryRef) -> Canary:
         document = await self.client.release_fields(self.find_actor(ref), CANARIES, ref.namespace, ref.name)
-        return flagger.read_canary(document)
+        return read_canary(document)
 
     async def suspend(self, canary: Canary, wanted: Suspension | None) -> Canary:
         def plan(document: _Json) -> Patch:
@@ -93,7 +101,7 @@ class FlaggerWriter:
     async def keep_webhooks(self, canary: Canary, copy: WebhookCopy, *, restores: bool) -> Canary:
         def plan(document: _Json) -> Patch:
             _require_same(canary, document, lambda one: (one.webhook_copy, one.own_webhooks, one.detection_acts))
-            restored = {"webhooks": flagger.list_with_lost_webhooks(document)} if restores else {}
+            restored = {"webhooks": list_with_lost_webhooks(document)} if restores else {}
             return Patch({webhook_copy.ANNOTATION: copy.dump()}, analysis=restored)
 
         return await self.change(canary.ref, plan)
@@ -102,15 +110,15 @@ class FlaggerWriter:
         ref = canary.ref
         document = await self.client.get(CANARIES, ref.namespace, ref.name)
         _require_same(canary, document, lambda one: (one.release, one.phase))
-        own = count(at(document, "status", "failedChecks")) % flagger.FAILING_CHECKS
+        own = count(at(document, "status", "failedChecks")) % FAILING_CHECKS
         body = {
             "metadata": {"resourceVersion": document["metadata"]["resourceVersion"]},
-            "status": {"failedChecks": own + flagger.FAILING_CHECKS * is_failing},
+            "status": {"failedChecks": own + FAILING_CHECKS * is_failing},
         }
         request = self.find_actor(ref), CANARIES, ref.namespace, ref.name, body
-        return flagger.read_canary(await self.client.merge(*request, subresource="status"))
+        return read_canary(await self.client.merge(*request, subresource="status"))
 
 
 def _require_same(planned: Canary, document: _Json, read: Callable[[Canary], object]) -> None:
-    if read(planned) != read(flagger.read_canary(document)):
+    if read(planned) != read(read_canary(document)):
         raise errors.Conflict(f"the Canary {planned.ref} has changed")

@@ -4,7 +4,7 @@ import copy
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.kubernetes.argo_rollouts import rollout as argo_rollouts
+from daemon.kubernetes.argo_rollouts.rollout import POD_HASH, REVISION_NUMBER
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser, parse_readable
 from daemon.kubernetes.workloads import deployments
@@ -14,9 +14,9 @@ from daemon.model.revision import PodTemplate
 from daemon.util.parsing import formats, json_reader
 from daemon.util.parsing.lenient import mapping, sequence, text
 
-_REVISION_ANNOTATIONS = (deployments.REVISION_NUMBER, argo_rollouts.REVISION_NUMBER)
+_REVISION_ANNOTATIONS = (deployments.REVISION_NUMBER, REVISION_NUMBER)
 
-_CONTROLLER_LABELS = frozenset({"pod-template-hash", argo_rollouts.POD_HASH})
+_CONTROLLER_LABELS = frozenset({"pod-template-hash", POD_HASH})
 """Labels that a controller adds to the pod template of a ReplicaSet."""
 
 _EPHEMERAL_METADATA = "rollout.argoproj.io/ephemeral-metadata"
@@ -39,7 +39,7 @@ def _read_template(replica_set: Mapping[str, Any]) -> PodTemplate:
     metadata = replica_set["metadata"]
     template = copy.deepcopy(replica_set["spec"]["template"])
     labels = template.get("metadata", {}).get("labels") or {}
-    revision = labels.get(argo_rollouts.POD_HASH, "")
+    revision = labels.get(POD_HASH, "")
     for label in _CONTROLLER_LABELS & labels.keys():
         del labels[label]
     annotations = mapping(metadata.get("annotations"))
@@ -79,7 +79,7 @@ def _remove_anti_affinity(pod_spec: dict[str, Any]) -> None:
 
     def is_injected(term: Mapping[str, Any]) -> bool:
         expressions = mapping(term.get("podAffinityTerm", term).get("labelSelector")).get("matchExpressions")
-        return any(one.get("key") == argo_rollouts.POD_HASH for one in sequence(expressions))
+        return any(one.get("key") == POD_HASH for one in sequence(expressions))
 
     rules = mapping(pod_spec.get("affinity")).get("podAntiAffinity")
     if not rules:

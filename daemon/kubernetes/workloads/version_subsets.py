@@ -12,7 +12,7 @@ from typing import Any
 from daemon.kubernetes import access_review
 from daemon.kubernetes.adapter import release_own_fields
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.gitops import objects as gitops
+from daemon.kubernetes.gitops.objects import find_field_owner
 from daemon.kubernetes.workloads import pod_selectors
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import DEPLOYMENTS, DESTINATION_RULES_V1, DESTINATION_RULES_V1BETA1, SERVICES, Resource
@@ -72,7 +72,7 @@ async def _change_subsets(client: KubernetesClient, canary: Canary, cluster_doma
     subsets = {one.subset for one in canary.backends.canary}
     patches = [(one, tuple(_plan_patch(one, names, stable, pods.get(canary.workload), subsets))) for one in rules]
     for rule, operations in patches:
-        owner = await gitops.find_field_owner(client, rule, "/spec/subsets") if operations else None
+        owner = await find_field_owner(client, rule, "/spec/subsets") if operations else None
         if owner is not None and owner.may_undo:
             return frozenset()
     for name in (rule["metadata"]["name"] for rule, operations in patches if operations):

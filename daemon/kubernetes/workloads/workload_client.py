@@ -9,7 +9,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.workloads import deployments
 from daemon.kubernetes.workloads.shared_lists import SharedLists
 from daemon.migrations.annotations import annotation_key, read_annotation, write_annotation
-from daemon.model import annotations as model_annotations
+from daemon.model.annotations import json_pointer
 from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import FIELD_MANAGER, HORIZONTAL_POD_AUTOSCALERS, REPLICA_SETS, SCALED_OBJECTS, Resource
 from daemon.model.rollback_status import PausedAutoscaler
@@ -88,12 +88,12 @@ class KubernetesWorkloadClient:
             original = read_annotation(annotations, ORIGINAL_VALUE)
             if original is None:
                 return
-            annotation = model_annotations.json_pointer(annotation_key(annotations, ORIGINAL_VALUE))
+            annotation = json_pointer(annotation_key(annotations, ORIGINAL_VALUE))
             operations = [PatchOperation("test", annotation, original), PatchOperation("remove", annotation)]
             if resource is HORIZONTAL_POD_AUTOSCALERS:
                 operations += _plan_resume(documents[0], mapping(_decode(original)))
             elif annotations.get(KEDA_PAUSED_REPLICAS) == "0":
-                operations += _set_or_remove(model_annotations.json_pointer(KEDA_PAUSED_REPLICAS), None)
+                operations += _set_or_remove(json_pointer(KEDA_PAUSED_REPLICAS), None)
             actor = Actor(canary.namespace)
             document = await self._client.patch(actor, resource, namespace, name, operations)
             # The status of an autoscaler changes often, and the daemon has no permission to get one. If this fails, the

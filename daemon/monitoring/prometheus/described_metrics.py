@@ -23,7 +23,7 @@ from daemon.monitoring.prometheus.queries import (
 )
 from daemon.monitoring.prometheus.request_describer import RequestDescriber
 from daemon.monitoring.promql import query_limit
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql.templates import name_label
 from daemon.monitoring.request_metrics.description import (
     SIDECAR,
     DescribedSource,
@@ -175,7 +175,7 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
         if matchers is None:
             return None
         seconds = math.ceil(max(_MIN_WINDOW_SECONDS, found.scrape_seconds + _SCRAPE_JITTER_SECONDS))
-        by = promql.name_label(found.place.label)
+        by = name_label(found.place.label)
         query = f"sum by ({by}) ({count_requests(found.counters, matchers, f'{seconds}s')}) / {seconds}"
         rates = self._convert(_read_values, await self._api.read("POST", "query", {"query": query}))
         is_unclear = found.place.naming is Naming.POD and 0 < max(rates, default=0) <= _MONITORING_RATE

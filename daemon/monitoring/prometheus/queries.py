@@ -13,7 +13,7 @@ from daemon.model.canary import Canary
 from daemon.model.measurements import ChartMetric, ChartRange, ChartSource, Points, Readings, SourceLabel
 from daemon.monitoring.access import ANONYMOUS, Access
 from daemon.monitoring.prometheus.api import PrometheusApi
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql import templates
 from daemon.traffic.controllers.kinds import controller_of
 from daemon.util import errors
 
@@ -62,9 +62,9 @@ class PrometheusTrafficMetrics:
         return self._convert(_last_positive_time, await self._request("query_range", {"query": query, **period}))
 
     async def read_missing_metrics(self) -> tuple[str, ...]:
-        names = promql.metric_names(self._query.template)
+        names = templates.metric_names(self._query.template)
         found = [
-            await self._request("label/__name__/values", {"match[]": promql.select_metric(name)}) for name in names
+            await self._request("label/__name__/values", {"match[]": templates.select_metric(name)}) for name in names
         ]
         return tuple(name for name, values in zip(names, found, strict=True) if not values)
 
@@ -83,7 +83,7 @@ class PrometheusTrafficMetrics:
             "revision": canary.revision,
         }  # fmt: skip
         try:
-            return promql.fill(self._query.template, values)
+            return templates.fill(self._query.template, values)
         except ValueError as error:
             raise errors.Rejected(f"proof.prometheus_query cannot be filled in: {error}") from error
 
@@ -225,7 +225,7 @@ def _selector(label: SourceLabel, sources: Iterable[ChartSource]) -> str:
 
 
 def _any_of(values: Iterable[str]) -> str:
-    return "|".join(promql.quote(one, is_pattern=True) for one in sorted(values))
+    return "|".join(templates.quote(one, is_pattern=True) for one in sorted(values))
 
 
 def on_grid(values: Iterable[Any], span: ChartRange) -> Points:

@@ -9,7 +9,7 @@ import string
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql import syntax
 
 _LITERAL = re.compile(r"""(?P<comment>\#[^\n]*)|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`""", re.DOTALL)
 _NUMBER_OR_DURATION = re.compile(r"[A-Za-z0-9_.]*")
@@ -65,10 +65,10 @@ def metric_names(query: str) -> tuple[str, ...]:
     """The names of the metrics in a query, in their order. Empty if it is not PromQL, as with MetricsQL."""
     try:
         # A duration is valid wherever a placeholder is.
-        expression = promql_syntax.parse(string.Template(query).safe_substitute(defaultdict(lambda: _SAMPLE_VALUE)))
-    except promql_syntax.PromqlError:
+        expression = syntax.parse(string.Template(query).safe_substitute(defaultdict(lambda: _SAMPLE_VALUE)))
+    except syntax.PromqlError:
         return ()
-    names = (one.metric for one in promql_syntax.list_selectors(expression))
+    names = (one.metric for one in syntax.list_selectors(expression))
     return tuple(dict.fromkeys(name for name in names if name and _SAMPLE_VALUE not in name))
 
 

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from daemon.model.alert import BOUNDED_ANNOTATION, WINDOW_ANNOTATION
 from daemon.model.gate import RuleThresholds
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql import templates
 from daemon.monitoring.request_metrics import shared_rules, unanswered
 from daemon.monitoring.request_metrics.description import (
     SIDECAR,
@@ -157,7 +157,7 @@ def _count(subject: Subject, timing: _Timing) -> Iterator[Rule]:
             yield _record(subject, f"{name}:{window}", _by_revision(subject, "sum", counted))
         requests, successes = subject.series(f"requests:{window}"), subject.series(f"successes:{window}")
         yield _record(subject, f"errors:{window}", f"{requests}\n- ({successes} or {requests} * 0)")
-    times = "\nor ".join(f"timestamp({promql.select(one.name, subject.matchers)})" for one in subject.counters)
+    times = "\nor ".join(f"timestamp({templates.select(one.name, subject.matchers)})" for one in subject.counters)
     yield _record(subject, "scraped_at:oldest", _by_revision(subject, "min", times))
     yield _record(subject, "scraped_at:newest", _by_revision(subject, "max", times))
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from daemon.model.canary import Canary
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql import templates
 from daemon.monitoring.request_metrics.description import (
     PLACES,
     SIDECAR,
@@ -82,6 +82,6 @@ def select_jumping(canary: Canary, counter: str) -> str:
     for place in (one for one in PLACES if one.naming is Naming.POD):
         revision = match(place.label, f".*-{escape(canary.promoted_revision)}-.*") if is_rollout(canary) else ""
         matchers = join(select_place(place, canary.workload_namespace, names[1] if names else ""), revision)
-        samples = f"{promql.select(counter, matchers)}[15m]"
+        samples = f"{templates.select(counter, matchers)}[15m]"
         terms.append(f"resets({samples}) >= {_MIN_RESETS} > {_MIN_RESET_SHARE} * count_over_time({samples})")
     return f"count({' or '.join(terms)})"

@@ -10,8 +10,7 @@ from typing import NamedTuple
 
 from daemon.model.canary import Canary
 from daemon.model.measurements import ChartSource, ComparedVersions, SourceLabel
-from daemon.monitoring.promql import scope as promql_scope
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql import scope, templates
 from daemon.monitoring.request_metrics import families
 from daemon.monitoring.request_metrics.families import Family
 
@@ -224,16 +223,16 @@ def escape(text: str) -> str:
 
 
 def match(label: str, pattern: str, *, negated: bool = False) -> str:
-    return f'{promql.name_label(label)}{"!~" if negated else "=~"}"{promql.quote(pattern)}"'
+    return f'{templates.name_label(label)}{"!~" if negated else "=~"}"{templates.quote(pattern)}"'
 
 
 def match_exactly(label: str, value: str) -> str:
-    return f'{promql.name_label(label)}="{promql.quote(value)}"'
+    return f'{templates.name_label(label)}="{templates.quote(value)}"'
 
 
 def select_cluster(query: str, labels: Mapping[str, str]) -> str:
     """The query without the series that have another value for one of the external ``labels``."""
-    return promql_scope.restrict(query, {name: match(name, f"{escape(value)}|") for name, value in labels.items()})
+    return scope.restrict(query, {name: match(name, f"{escape(value)}|") for name, value in labels.items()})
 
 
 def join(*matchers: str) -> str:
@@ -244,7 +243,7 @@ def select_requests(counters: Iterable[Counted], matchers: str, *, successes: bo
     """The selectors of all requests of users, or of those that have not failed. They can overlap, so join them with
     ``or``."""
     return [
-        promql.select(one.name, join(matchers, one.users, further))
+        templates.select(one.name, join(matchers, one.users, further))
         for one in counters
         for further in (one.successes if successes else ("",))
     ]
@@ -268,10 +267,10 @@ def count_requests(counters: Sequence[Counted], matchers: str, window: str, *, s
     the difference to the sample before it counts.
     """
     target = f"job, instance, {', '.join(sorted({label for one in PLACES[:2] for label in one[:2]}))}"
-    scraped = f"{promql.select(counters[0].name, matchers)} offset {window}"
+    scraped = f"{templates.select(counters[0].name, matchers)} offset {window}"
     terms = []
     for counter in counters:
-        before = counter.to_number(f"{promql.select(counter.name, matchers)} offset {window}")
+        before = counter.to_number(f"{templates.select(counter.name, matchers)} offset {window}")
         for selector in select_requests((counter,), matchers, successes=successes):
             terms += [
                 f"(\n  {counter.to_number(selector)}\n  unless {before}\n  and on ({target}) {scraped}\n)",

@@ -4,8 +4,7 @@ import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from daemon.model.canary import Canary
-from daemon.monitoring.promql import query_limit
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql import query_limit, templates
 from daemon.monitoring.request_metrics import blind_spots, families
 from daemon.monitoring.request_metrics.description import (
     DOTTED_POD,
@@ -51,7 +50,7 @@ def exact_queries(canary: Canary, custom: Sequence[Family] = ()) -> list[str]:
     known, parts = (*custom, *families.FAMILIES), []
     for place, matchers in _select_places(canary, PLACES):
         names = sorted(_metric_names((families.ISTIO,) if place.reporter else known))
-        named = (f'label_replace({promql.select(one, matchers)}, "{NAME_LABEL}", "{one}", "", "")' for one in names)
+        named = (f'label_replace({templates.select(one, matchers)}, "{NAME_LABEL}", "{one}", "", "")' for one in names)
         series = " or ".join(named)
         parts.append(_mark(place, _pick_pods(series, place, known), series))
     return query_limit.join_within_limit(parts)

@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql.templates import select_metric
 
 
 class Family(NamedTuple):
@@ -140,7 +140,7 @@ def select_any_counter(custom: Collection[Family] = ()) -> str:
     """PromQL that has a result if Prometheus has a known metric of requests."""
     names = [name for one in (*custom, *FAMILIES) for name in (one.counter, one.counter.removesuffix("_count"))]
     names += [name.replace(one.replace(".", "_"), one) for name in names for one in _OPENTELEMETRY]
-    return " or ".join(f"count({promql.select_metric(one)})" for one in dict.fromkeys(names))
+    return " or ".join(f"count({select_metric(one)})" for one in dict.fromkeys(names))
 
 
 # -- the status

@@ -4,7 +4,7 @@ import abc
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql import templates
 from daemon.monitoring.request_metrics import families, shared_rules
 from daemon.monitoring.request_metrics.description import (
     HASH_LABEL,
@@ -97,7 +97,7 @@ class OneCanary(Subject):
         self.revision_keys = "track" if self.stable_matcher else HASH_LABEL if description.has_hash else "version"
 
     def joined(self, record: str) -> str:
-        return promql.select(self.prefix + record, match_exactly("namespace", self._description.namespace))
+        return templates.select(self.prefix + record, match_exactly("namespace", self._description.namespace))
 
     def identify(self, expression: str) -> str:
         found = self._description
@@ -215,7 +215,7 @@ class ApplicationWorkloads(_AllWorkloads):
 
 def replace_labels(expression: str, changes: Sequence[tuple[str, ...]]) -> str:
     """Each change has the arguments of ``label_replace``."""
-    arguments = (", ".join(f'"{promql.quote(one)}"' for one in change) for change in changes)
+    arguments = (", ".join(f'"{templates.quote(one)}"' for one in change) for change in changes)
     return (
         "label_replace(" * len(changes)
         + f"\n{textwrap.indent(expression, '  ')}"

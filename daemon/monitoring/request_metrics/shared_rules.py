@@ -14,7 +14,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from daemon.monitoring.promql import query_limit
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql.syntax import has_allowed_size
 from daemon.monitoring.request_metrics.description import match, match_exactly
 
 STEM = "<stem>"
@@ -91,7 +91,7 @@ class RuleSet:
     def fits(self) -> bool:
         """Whether each server accepts its queries, and Pullback can still examine them."""
         queries = [rule["expr"] for group in self.render("") for rule in group["rules"]]
-        return all(len(one) <= _MAX_QUERY_BYTES and promql_syntax.has_allowed_size(one) for one in queries)
+        return all(len(one) <= _MAX_QUERY_BYTES and has_allowed_size(one) for one in queries)
 
 
 def arrange(present: Mapping[str, RuleSet], wanted: Mapping[str, Sequence[Membership]]) -> dict[str, RuleSet]:

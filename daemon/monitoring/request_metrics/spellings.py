@@ -7,7 +7,7 @@ import dataclasses
 import re
 from collections.abc import Collection, Mapping, Sequence
 
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql.templates import name_label
 from daemon.monitoring.request_metrics.description import DOTTED_POD, Counted, RequestDescription
 
 Series = tuple[Mapping[str, str], float]
@@ -63,9 +63,7 @@ class Spellings:
             labels = {"error_type": "error.type", **labels}  # it appears with the first error
 
         def respell(matchers: str) -> str:
-            return _LABEL_NAME.sub(
-                lambda one: promql.name_label(labels.get(one[1], one[1])) if one[1] else one[0], matchers
-            )
+            return _LABEL_NAME.sub(lambda one: name_label(labels.get(one[1], one[1])) if one[1] else one[0], matchers)
 
         is_native = escape_name(name) != counter.name
         return Counted(name, respell(counter.users), tuple(map(respell, counter.successes)), is_native)

@@ -19,8 +19,8 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.notice import Button, Click, ClickRefusedError, Dialog, Reply, Severity
 from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.rollback import Rollback
-from daemon.oncall.actions import owners as _owners
 from daemon.oncall.actions import user_actions
+from daemon.oncall.actions.owners import Owners, add_warnings, find_release_commits, find_revert_commits, verify_revert
 from daemon.oncall.actions.user_actions import ApprovalRequest, PlannedRevert
 from daemon.oncall.notices.notice_task import DeliveryQueue, RevisionNotices
 from daemon.oncall.notices.policy import notice_plan, revision_notices
@@ -99,7 +99,7 @@ class ButtonService:
         clock: system.Clock,
         clock_tolerance: float,
         hold: Callable[[Canary], contextlib.AbstractAsyncContextManager[object]],
-        owners: _owners.Owners,
+        owners: Owners,
         may_suspend: Callable[[Sequence[CanaryRef]], bool],
     ) -> None:
         """``connect`` returns a client with the permissions of this Kubernetes user."""
@@ -235,13 +235,13 @@ class ButtonService:
             async with asyncio.timeout(_OWNER_SECONDS):
                 if isinstance(action, Rollback):
                     canary = self._store.canary(action.canary)
-                    commits = await _owners.find_release_commits(self._owners, self._store, canary)
+                    commits = await find_release_commits(self._owners, self._store, canary)
                 else:
                     suspends = self._may_suspend(action.canary.names)
-                    commits = await _owners.find_revert_commits(self._owners, action, suspends=suspends)
+                    commits = await find_revert_commits(self._owners, action, suspends=suspends)
         except TimeoutError:
             return f"{effect} {_UNKNOWN_OWNER}"
-        return _owners.add_warnings(effect, commits)
+        return add_warnings(effect, commits)
 
     async def _run(self, request: _Request, reason: str) -> AsyncIterator[Reply]:
         user = request.user
@@ -347,7 +347,7 @@ class ButtonService:
 
     async def _verify_revert(self, planned: PlannedRevert, user: str) -> dict[str, str]:
         reverts, suspends = self._connect(user).reverts, self._may_suspend(planned.canary.names)
-        return await _owners.verify_revert(self._owners, reverts, planned, suspends=suspends, wait=_REVERT_SECONDS)
+        return await verify_revert(self._owners, reverts, planned, suspends=suspends, wait=_REVERT_SECONDS)
 
     async def _read_evidence(self, record: Rollback, user: str) -> Reply:
         evidence = record.evidence

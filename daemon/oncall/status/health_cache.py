@@ -15,18 +15,18 @@ from daemon.cluster.policy import bake_failures, rollback_bake
 from daemon.cluster.policy.empty_routes import find_empty
 from daemon.cluster.policy.standstill import find_standstill
 from daemon.cluster.store import Store
-from daemon.model import protection as _protection
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import GateAnswer, Reason
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
 from daemon.model.limit import TrafficLimit
+from daemon.model.protection import ProtectionState
 from daemon.model.stable_update import count_earlier_pods, is_draining
 from daemon.model.weights import FULL_PERCENT
 from daemon.oncall.notices.policy.alarms import is_switched_off
-from daemon.oncall.status.policy import pages as _pages
 from daemon.oncall.status.policy import revert_health, trust
 from daemon.oncall.status.policy.canary_health import CanaryHealth
 from daemon.oncall.status.policy.diagnosis import diagnose
+from daemon.oncall.status.policy.pages import find_pages, find_pages_of_neighbors
 from daemon.oncall.status.policy.status_facts import HeldFix, StatusFacts
 from daemon.oncall.status.query_service import ReadDoubt, timestamp
 from daemon.release.gates.gate_service import GateService
@@ -136,7 +136,7 @@ class HealthReader:
         store: Store,
         snapshots: SnapshotBuilder,
         gates: GateService,
-        protection: Callable[[Canary], _protection.ProtectionState] | None = None,
+        protection: Callable[[Canary], ProtectionState] | None = None,
         read_doubt: ReadDoubt = lambda: None,
     ) -> None:
         self._read_doubt = read_doubt
@@ -149,11 +149,11 @@ class HealthReader:
         protection = self._protection(canary) if self._protection is not None else None
         return trust.withhold_assurance(canary, diagnose(self._read_facts(canary, protection)), self._read_doubt())
 
-    def read_expecting(self, canary: Canary, protection: _protection.ProtectionState) -> CanaryHealth:
+    def read_expecting(self, canary: Canary, protection: ProtectionState) -> CanaryHealth:
         """For a pipeline, which relies on the ``protection`` even if nobody has asked for it."""
         return diagnose(dataclasses.replace(self._read_facts(canary, protection), is_for_pipeline=True))
 
-    def _read_facts(self, canary: Canary, protection: _protection.ProtectionState | None) -> StatusFacts:
+    def _read_facts(self, canary: Canary, protection: ProtectionState | None) -> StatusFacts:
         store, context = self._store, self._gates.context
         revisions, rollbacks, record = store.revisions(canary.ref), store.records(canary.ref), context.record(canary)
         workload, stable = store.workload(canary), store.stable_workload(canary)
@@ -169,9 +169,7 @@ class HealthReader:
         destinations = store.destinations(canary)
         empty = find_empty(destinations)
         is_off = bool(empty) and is_switched_off(canary, stable, revisions, context.now())
-        pages = _pages.find_pages(
-            destinations, revisions, rollbacks, context.now(), limit, has_empty_routes=bool(empty)
-        )
+        pages = find_pages(destinations, revisions, rollbacks, context.now(), limit, has_empty_routes=bool(empty))
         bake_ends_at = self._snapshots.bake_ends_at(canary)
         replacing = canary.revision if bake_ends_at and count_earlier_pods(canary, stable) else ""
         return StatusFacts(
@@ -188,7 +186,7 @@ class HealthReader:
             stable=stable,
             gate=self._find_failed_acceptance(canary) or (self._next_gate(canary, weight or 0.0) if has_gate else None),
             pages=pages,
-            pages_of_neighbors=_pages.find_pages_of_neighbors(canary, store.held_for_neighbors()),
+            pages_of_neighbors=find_pages_of_neighbors(canary, store.held_for_neighbors()),
             empty_routes=() if is_off else empty,
             is_switched_off=is_off,
             silence=context.find_silence(canary),

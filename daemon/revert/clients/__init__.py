@@ -9,8 +9,8 @@ from daemon.kubernetes.adapter import ControllerAdapter, release_own_fields
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.workloads import deployments, hand_over, pod_selectors
-from daemon.model import annotations as model_annotations
 from daemon.model import version
+from daemon.model.annotations import json_pointer
 from daemon.model.canary import Canary, CanaryRef, Revert, Workload, read_spec_hash
 from daemon.model.resources import DEPLOYMENTS, Resource
 from daemon.model.revision import PodTemplate, RevertState
@@ -54,7 +54,7 @@ class KubernetesRevertClient:
         if version.template_hash(current) != state.workload.template_hash:
             raise errors.Conflict(f"the pod template of {state.workload.name} has changed")
         value = deployments.write_revert(revert)
-        annotate = PatchOperation("add", model_annotations.json_pointer(deployments.REVERTED), value)
+        annotate = PatchOperation("add", json_pointer(deployments.REVERTED), value)
         if not metadata.get("annotations"):
             annotate = PatchOperation("add", "/metadata/annotations", {deployments.REVERTED: value})
         restored = current if revert.was_deployed else template.document

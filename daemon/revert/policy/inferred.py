@@ -14,8 +14,15 @@ from daemon.model.canary import read_spec_hash
 from daemon.model.configuration import RecordedVersion
 from daemon.model.revision import CanaryRevision, PodTemplate, RevisionPhase, newest
 from daemon.model.version import have_same_checksums
-from daemon.revert.policy import entries as _entries
-from daemon.revert.policy.entries import NO_ENTRY, Entry
+from daemon.revert.policy.entries import (
+    NO_ENTRY,
+    Entry,
+    describe_dropped,
+    describe_unknown,
+    describe_workload,
+    of_log,
+    of_template,
+)
 from daemon.revert.policy.facts import RevertFacts
 
 
@@ -34,7 +41,7 @@ def read_past(facts: RevertFacts, deployed: PodTemplate) -> Past:
     inferred = _merge(by_records, by_replica_sets, serving)
     logged = [_add_template(facts, recorded, serving.template) for recorded in facts.configuration.history.stable]
     head, *earlier = _merge(logged, inferred, serving)
-    entries = [_entries.of_log(head.recorded, serving.template), *earlier]
+    entries = [of_log(head.recorded, serving.template), *earlier]
     predecessors = (_find_predecessor(source, serving) for source in (by_records, by_replica_sets))
     predecessor = max(predecessors, key=lambda entry: entry.is_kept)
     return Past([*entries, NO_ENTRY, *_list_older(facts, entries[-1])], predecessor, serving.recorded.revision)
@@ -45,7 +52,7 @@ def find_deployed(facts: RevertFacts) -> PodTemplate:
     workload = facts.state.workload
     same = (template for template in reversed(facts.history) if template.template_hash == workload.template_hash)
     named = (template for template in facts.history if template.revision == facts.canary.revision != "")
-    return next(itertools.chain(same, named), _entries.describe_workload(workload))
+    return next(itertools.chain(same, named), describe_workload(workload))
 
 
 def find_named(facts: RevertFacts, revision: str, deployed: PodTemplate) -> PodTemplate | None:
@@ -91,8 +98,8 @@ def _add_template(facts: RevertFacts, recorded: RecordedVersion, serving: PodTem
         return is_own, have_same_checksums(template, recorded), template == serving
 
     same = (template for template in (*reversed(facts.history), serving) if template.identity.matches(recorded.version))
-    dropped = _entries.describe_dropped(recorded, recorded.version.images)
-    return _entries.of_log(recorded, max(same, key=rank, default=dropped))
+    dropped = describe_dropped(recorded, recorded.version.images)
+    return of_log(recorded, max(same, key=rank, default=dropped))
 
 
 def _list_recorded(facts: RevertFacts, deployed: PodTemplate) -> list[Entry]:
@@ -103,14 +110,14 @@ def _list_recorded(facts: RevertFacts, deployed: PodTemplate) -> list[Entry]:
 
     def describe(revision: recorded_stable.StableRevision) -> Entry:
         # Without a ReplicaSet, its images still show that a canary can be its return.
-        dropped = _entries.describe_unknown(*images.get(revision.name, [f"revision {revision.name}"]))
+        dropped = describe_unknown(*images.get(revision.name, [f"revision {revision.name}"]))
         template = find_named(facts, revision.name, deployed) or dropped
-        return _entries.of_template(template, revision.name, is_undo=revision.is_undo, is_trusted=True)
+        return of_template(template, revision.name, is_undo=revision.is_undo, is_trusted=True)
 
     serving, *earlier = map(describe, recorded_stable.list_revisions(facts.canary, facts.revisions))
     if not serving.is_kept and facts.state.stable is not None:
-        original = _find_original(facts, _entries.describe_workload(facts.state.stable))
-        serving = _entries.of_template(original, serving.recorded.revision, is_undo=serving.is_undo)
+        original = _find_original(facts, describe_workload(facts.state.stable))
+        serving = of_template(original, serving.recorded.revision, is_undo=serving.is_undo)
     return [serving, *earlier]
 
 
@@ -118,18 +125,18 @@ def _describe_stable_deployment(facts: RevertFacts, deployed: PodTemplate) -> En
     """Without a controller, the records have the templates of the canary. Only their images lead to stable."""
     promoted = newest(record for record in facts.revisions if record.promoted_at is not None)
     if promoted is None:
-        return _entries.of_template(deployed)
+        return of_template(deployed)
     # The history can have dropped a template before it returned. Otherwise its numbers show whether that was an undo.
     is_back = read_spec_hash(promoted.stable_content) == deployed.identity.spec_hash
     is_released = promoted.identity.has_images_of(deployed.identity)
     is_undo = promoted.phase is RevisionPhase.REVERTED if is_back else is_released and promoted.milestones.is_undo
     revision = promoted.revision if is_released else ""
-    return _entries.of_template(deployed, revision, is_undo=is_undo and not deployed.earlier_numbers)
+    return of_template(deployed, revision, is_undo=is_undo and not deployed.earlier_numbers)
 
 
 def _list_served(facts: RevertFacts) -> list[Entry]:
     by_number = {number: template for template in facts.served for number in template.numbers}
-    return [_entries.of_template(_find_original(facts, by_number[number])) for number in sorted(by_number)[::-1]]
+    return [of_template(_find_original(facts, by_number[number])) for number in sorted(by_number)[::-1]]
 
 
 def _find_original(facts: RevertFacts, stable: PodTemplate) -> PodTemplate:
@@ -149,7 +156,7 @@ def _find_original(facts: RevertFacts, stable: PodTemplate) -> PodTemplate:
     candidates = same_content or same_version or possible_originals
     if len({template.version for template in candidates}) == 1:
         return candidates[-1]
-    return _entries.describe_dropped(stable, stable.images)
+    return describe_dropped(stable, stable.images)
 
 
 def _is_created_later(template: PodTemplate, other: PodTemplate | CanaryRevision) -> bool:
@@ -163,6 +170,6 @@ def _list_older(facts: RevertFacts, oldest: Entry) -> list[Entry]:
         return []
     older = (template for template in facts.history if min(template.numbers) < min(oldest.template.numbers))
     return [
-        _entries.of_template(_entries.describe_dropped(template, template.images))
+        of_template(describe_dropped(template, template.images))
         for template in sorted(older, key=lambda template: -min(template.numbers))
     ]

@@ -7,9 +7,8 @@ from daemon.model import lineage
 from daemon.model.configuration import ConfigHistory, RecordedVersion
 from daemon.model.revision import PodTemplate, RevisionPhase
 from daemon.model.version import have_same_checksums
-from daemon.revert.policy import entries as _entries
 from daemon.revert.policy import inferred
-from daemon.revert.policy.entries import NO_ENTRY, Entry
+from daemon.revert.policy.entries import NO_ENTRY, Entry, describe_unknown, describe_workload, of_log, of_template
 from daemon.revert.policy.facts import ConfigFacts, RevertFacts
 from daemon.revert.stable_log.policy.content import ConfigMap
 from daemon.revert.stable_log.policy.observation import Observation, as_replica_set_has_it
@@ -58,8 +57,8 @@ class Log:
     def find_content(self, template: PodTemplate) -> Entry:
         """A template stands for the last content with which it was stable."""
         stable = [entry for entry in (self.serving, *self.earlier) if have_same_checksums(entry.template, template)]
-        own = min(stable, key=lambda entry: entry.template != template, default=_entries.of_template(template))
-        return _entries.of_log(own.recorded, template)
+        own = min(stable, key=lambda entry: entry.template != template, default=of_template(template))
+        return of_log(own.recorded, template)
 
 
 def read(facts: RevertFacts) -> Log:
@@ -94,13 +93,13 @@ def _list_reverted(facts: RevertFacts, stack: Sequence[Entry]) -> list[Entry]:
 def _describe(template: PodTemplate, recorded: RecordedVersion | None, *, is_undo: bool = False) -> Entry:
     """``is_undo`` counts only if the log does not have this template."""
     if recorded is not None and recorded.version.has_spec_of(template.identity):
-        return _entries.of_log(recorded, template)
-    return _entries.of_template(template, is_undo=is_undo)
+        return of_log(recorded, template)
+    return of_template(template, is_undo=is_undo)
 
 
 def _describe_canary(facts: RevertFacts) -> Entry:
     workload = facts.canary_workload
-    template = _entries.describe_unknown("the canary") if workload is None else _entries.describe_workload(workload)
+    template = describe_unknown("the canary") if workload is None else describe_workload(workload)
     return _describe(template, facts.configuration.history.candidate)
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.sandbox.programs.prometheus import Workload
 from daemon.server.authentication import webhook_password
 
@@ -59,7 +59,7 @@ def pod(workload: Json, port: int, number: int = 0) -> Json:
 
 
 def canary(daemon_url: str, hook_secret: str) -> Json:
-    webhooks = flagger.build_webhooks(daemon_url, NAMESPACE, webhook_password(hook_secret, NAMESPACE))
+    webhooks = build_webhooks(daemon_url, NAMESPACE, webhook_password(hook_secret, NAMESPACE))
     return {
         "apiVersion": "flagger.app/v1beta1",
         "kind": "Canary",

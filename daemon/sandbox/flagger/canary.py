@@ -9,7 +9,7 @@ import re
 from dataclasses import dataclass
 from typing import Any
 
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import compute_checksum
 from daemon.sandbox.flagger.api_client import Json, object_path
 
 GROUP = "flagger.app"
@@ -171,7 +171,7 @@ class Canary:
 
     @property
     def checksum(self) -> str:
-        return flagger.compute_checksum(self.status)
+        return compute_checksum(self.status)
 
     @property
     def webhooks(self) -> list[Json]:

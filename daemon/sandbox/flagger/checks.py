@@ -9,9 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from daemon.sandbox.flagger import canary as flagger_canary
 from daemon.sandbox.flagger.api_client import Json
-from daemon.sandbox.flagger.canary import Canary
+from daemon.sandbox.flagger.canary import PROGRESSING, Canary
 from daemon.sandbox.flagger.webhooks import METRICS, WARNING, WebhookClient, WebhookFailedError
 
 Metrics = Callable[[Mapping[str, Any]], float | None]
@@ -43,7 +42,7 @@ class AnalysisChecks:
     async def _run_pre_rollout_webhooks(self, canary: Canary) -> bool:
         for hook in canary.webhooks_of_type("pre-rollout"):
             try:
-                await self._webhooks.call(canary, hook, flagger_canary.PROGRESSING)
+                await self._webhooks.call(canary, hook, PROGRESSING)
             except WebhookFailedError as error:
                 text = f"Halt {canary.full_name} advancement pre-rollout check {hook['name']} failed {error}"
                 await self._webhooks.send_event(canary, text, WARNING)
@@ -54,7 +53,7 @@ class AnalysisChecks:
     async def _run_rollout_webhooks(self, canary: Canary) -> bool:
         for hook in canary.webhooks_of_type("rollout"):
             try:
-                await self._webhooks.call(canary, hook, flagger_canary.PROGRESSING)
+                await self._webhooks.call(canary, hook, PROGRESSING)
             except WebhookFailedError as error:
                 text = f"Halt {canary.full_name} advancement external check {hook['name']} failed {error}"
                 await self._webhooks.send_event(canary, text, WARNING)

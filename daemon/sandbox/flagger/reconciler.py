@@ -6,9 +6,20 @@ the weights again after a slow webhook.
 
 from __future__ import annotations
 
-from daemon.sandbox.flagger import canary as flagger_canary
 from daemon.sandbox.flagger.api_client import HaltedError
-from daemon.sandbox.flagger.canary import TOTAL_WEIGHT, Canary
+from daemon.sandbox.flagger.canary import (
+    ACTIVE_PHASES,
+    FAILED,
+    FINALISING,
+    INITIALIZED,
+    PROGRESSING,
+    PROMOTING,
+    TOTAL_WEIGHT,
+    UNINITIALIZED_PHASES,
+    WAITING,
+    WAITING_PROMOTION,
+    Canary,
+)
 from daemon.sandbox.flagger.deployments import NotReadyError
 from daemon.sandbox.flagger.istio_router import Weights
 from daemon.sandbox.flagger.transitions import (
@@ -43,7 +54,7 @@ class CanaryTick:
 
     async def _analyse(self, weights: Weights) -> None:
         context, canary = self._context, self._canary
-        if canary.phase not in flagger_canary.ACTIVE_PHASES or canary.phase == flagger_canary.WAITING:
+        if canary.phase not in ACTIVE_PHASES or canary.phase == WAITING:
             await self._start()
             return
         if await self._restart_analysis() or not await self._is_canary_ready():
@@ -53,9 +64,9 @@ class CanaryTick:
             return
         if await self._run_rollback_webhooks():
             return
-        if canary.phase == flagger_canary.PROMOTING:
+        if canary.phase == PROMOTING:
             await shift_to_primary(context, canary, weights)
-        elif canary.phase == flagger_canary.FINALISING:
+        elif canary.phase == FINALISING:
             await finalise(context, canary)
         elif canary.failed_checks >= canary.threshold:
             await roll_back(context, canary)
@@ -69,7 +80,7 @@ class CanaryTick:
         canary, context = self._canary, self._context
         services = {canary.canary_host: "", canary.primary_host: "-primary"}
         await context.deployments.ensure_services(canary, services)
-        new = canary.phase in flagger_canary.UNINITIALIZED_PHASES
+        new = canary.phase in UNINITIALIZED_PHASES
         if new:
             await context.send_event(canary, "all the metrics providers are available!")
         await context.deployments.ensure_primary(canary)
@@ -84,8 +95,8 @@ class CanaryTick:
         return True
 
     async def _initialise(self) -> None:
-        before = self._canary.with_phase(flagger_canary.INITIALIZED)
-        await self._context.sync(self._canary, flagger_canary.INITIALIZED)
+        before = self._canary.with_phase(INITIALIZED)
+        await self._context.sync(self._canary, INITIALIZED)
         fresh = await self._context.read_canary(before)
         # As in Flagger, the rest of the tick uses only these two new values, and the old promoted revision.
         self._canary = before.with_status(
@@ -100,14 +111,14 @@ class CanaryTick:
         early, for example because the primary is not ready, Flagger does not analyse this template any more.
         """
         canary, context = self._canary, self._context
-        if canary.phase in flagger_canary.ACTIVE_PHASES:
+        if canary.phase in ACTIVE_PHASES:
             return True
         template = await context.deployments.template(canary)
         configs = await context.deployments.read_configs(canary, template)
-        if canary.phase == flagger_canary.FAILED:
+        if canary.phase == FAILED:
             weight = int(canary.status.get("canaryWeight", 0))
             await context.status_writer.sync(
-                canary, template, flagger_canary.FAILED, weight=weight,
+                canary, template, FAILED, weight=weight,
                 failed=canary.failed_checks, iterations=canary.iterations, configs=configs,
             )  # fmt: skip
         return canary.has_new_revision(template, configs)
@@ -119,7 +130,7 @@ class CanaryTick:
             await self._context.deployments.check_primary(self._canary)
         except NotReadyError as not_ready:
             await self._context.send_warning(self._canary, str(not_ready))
-            if not_ready.is_final and self._canary.phase in (flagger_canary.PROMOTING, flagger_canary.FINALISING):
+            if not_ready.is_final and self._canary.phase in (PROMOTING, FINALISING):
                 await fail_promotion(self._context, self._canary, not_ready)
             elif not_ready.is_final:
                 await roll_back(self._context, self._canary)
@@ -134,10 +145,10 @@ class CanaryTick:
         canary = await context.read_canary(self._canary)
         if not await self._is_rollout_confirmed(canary):
             return
-        progressing = canary.with_phase(flagger_canary.PROGRESSING)
+        progressing = canary.with_phase(PROGRESSING)
         await context.send_event(progressing, f"New revision detected! Scaling up {canary.target_full_name}")
         await context.deployments.scale_from_zero(canary)
-        await context.sync(canary, flagger_canary.PROGRESSING)
+        await context.sync(canary, PROGRESSING)
 
     async def _is_rollout_confirmed(self, canary: Canary) -> bool:
         context = self._context
@@ -146,8 +157,8 @@ class CanaryTick:
             try:
                 await context.webhooks.call(canary, hook, canary.phase)
             except WebhookFailedError:
-                if canary.phase != flagger_canary.WAITING:
-                    await context.status_writer.phase(canary, flagger_canary.WAITING)
+                if canary.phase != WAITING:
+                    await context.status_writer.phase(canary, WAITING)
                     text = f"Halt {canary.full_name} advancement waiting for approval {name}"
                     await context.send_warning(canary, text)
                 return False
@@ -157,14 +168,14 @@ class CanaryTick:
     async def _restart_analysis(self) -> bool:
         """Restart the analysis after a new template. This does not scale up a canary with 0 replicas."""
         canary, context = self._canary, self._context
-        if canary.phase not in (flagger_canary.PROGRESSING, flagger_canary.WAITING_PROMOTION):
+        if canary.phase not in (PROGRESSING, WAITING_PROMOTION):
             return False
         template = await context.deployments.template(canary)
         if not canary.has_new_revision(template, await context.deployments.read_configs(canary, template)):
             return False
         await context.send_event(canary, f"New revision detected! Restarting analysis for {canary.target_full_name}")
         await context.router.write(canary, Weights(TOTAL_WEIGHT, 0))
-        await context.sync(canary, flagger_canary.PROGRESSING)
+        await context.sync(canary, PROGRESSING)
         return True
 
     async def _is_canary_ready(self) -> bool:
@@ -180,7 +191,7 @@ class CanaryTick:
     async def _run_rollback_webhooks(self) -> bool:
         """Call the rollback webhooks in order. The first success starts a rollback."""
         canary, context = self._canary, self._context
-        if canary.phase not in (flagger_canary.PROGRESSING, flagger_canary.WAITING_PROMOTION):
+        if canary.phase not in (PROGRESSING, WAITING_PROMOTION):
             return False
         for hook in canary.webhooks_of_type("rollback"):
             name = hook["name"]

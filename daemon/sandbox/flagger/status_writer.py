@@ -7,26 +7,37 @@ import copy
 from collections.abc import Callable
 from datetime import datetime
 
-from daemon.sandbox.flagger import canary as flagger_canary
 from daemon.sandbox.flagger.api_client import ApiClient, ApiError, HaltedError, Json, resource_version
-from daemon.sandbox.flagger.canary import Canary, revision_hash
+from daemon.sandbox.flagger.canary import (
+    FAILED,
+    FINALISING,
+    INITIALIZED,
+    INITIALIZING,
+    PROGRESSING,
+    PROMOTING,
+    SUCCEEDED,
+    WAITING,
+    WAITING_PROMOTION,
+    Canary,
+    revision_hash,
+)
 from daemon.sandbox.flagger.timeline import CANARY, Timeline, status_text
 
 _CONFLICT_PAUSES = (0.01, 0.05, 0.25)
 
 _CONDITIONS = {
-    flagger_canary.INITIALIZING: ("Unknown", "New Deployment detected, starting initialization."),
-    flagger_canary.INITIALIZED: ("True", "Deployment initialization completed."),
-    flagger_canary.WAITING: ("Unknown", "Waiting for approval."),
-    flagger_canary.WAITING_PROMOTION: ("Unknown", "Waiting for approval."),
-    flagger_canary.PROGRESSING: ("Unknown", "New revision detected, progressing canary analysis."),
-    flagger_canary.PROMOTING: ("Unknown", "Canary analysis completed, starting primary rolling update."),
-    flagger_canary.FINALISING: ("Unknown", "Canary analysis completed, routing all traffic to primary."),
-    flagger_canary.SUCCEEDED: ("True", "Canary analysis completed successfully, promotion finished."),
-    flagger_canary.FAILED: ("False", "Canary analysis failed, Deployment scaled to zero."),
+    INITIALIZING: ("Unknown", "New Deployment detected, starting initialization."),
+    INITIALIZED: ("True", "Deployment initialization completed."),
+    WAITING: ("Unknown", "Waiting for approval."),
+    WAITING_PROMOTION: ("Unknown", "Waiting for approval."),
+    PROGRESSING: ("Unknown", "New revision detected, progressing canary analysis."),
+    PROMOTING: ("Unknown", "Canary analysis completed, starting primary rolling update."),
+    FINALISING: ("Unknown", "Canary analysis completed, routing all traffic to primary."),
+    SUCCEEDED: ("True", "Canary analysis completed successfully, promotion finished."),
+    FAILED: ("False", "Canary analysis failed, Deployment scaled to zero."),
 }
 
-_PHASES_WITH_COUNTERS = (flagger_canary.PROGRESSING, flagger_canary.WAITING, flagger_canary.PROMOTING)
+_PHASES_WITH_COUNTERS = (PROGRESSING, WAITING, PROMOTING)
 
 Change = Callable[[Json, Canary], None]
 
@@ -43,8 +54,8 @@ class StatusWriter:
         """Write the first status of a new Canary."""
 
         def change(status: Json, fresh: Canary) -> None:
-            status.update(phase=flagger_canary.INITIALIZING, canaryWeight=0, failedChecks=0, iterations=0)
-            self._set_condition(status, fresh, flagger_canary.INITIALIZING)
+            status.update(phase=INITIALIZING, canaryWeight=0, failedChecks=0, iterations=0)
+            self._set_condition(status, fresh, INITIALIZING)
 
         await self._update(canary, change)
 
@@ -67,7 +78,7 @@ class StatusWriter:
                 phase=phase, canaryWeight=weight, failedChecks=failed, iterations=iterations,
                 lastAppliedSpec=revision, trackedConfigs=configs or {},
             )  # fmt: skip
-            if phase == flagger_canary.INITIALIZED:
+            if phase == INITIALIZED:
                 status["lastPromotedSpec"] = revision
             self._set_condition(status, fresh, phase)
 
@@ -80,9 +91,9 @@ class StatusWriter:
             status["phase"] = phase
             if phase not in _PHASES_WITH_COUNTERS:
                 status.update(canaryWeight=0, iterations=0)
-            if phase == flagger_canary.WAITING_PROMOTION:
+            if phase == WAITING_PROMOTION:
                 status["iterations"] = int(fresh.analysis.get("iterations", 0)) - 1
-            if phase == flagger_canary.SUCCEEDED:
+            if phase == SUCCEEDED:
                 status["lastPromotedSpec"] = fresh.last_applied
             self._set_condition(status, fresh, phase)
 

@@ -5,8 +5,16 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from daemon.sandbox.flagger import canary as flagger_canary
-from daemon.sandbox.flagger.canary import TOTAL_WEIGHT, Canary
+from daemon.sandbox.flagger.canary import (
+    FAILED,
+    FINALISING,
+    PROGRESSING,
+    PROMOTING,
+    SUCCEEDED,
+    TOTAL_WEIGHT,
+    WAITING_PROMOTION,
+    Canary,
+)
 from daemon.sandbox.flagger.checks import AnalysisChecks
 from daemon.sandbox.flagger.deployments import Deployments, NotReadyError
 from daemon.sandbox.flagger.istio_router import IstioRouter, Weights
@@ -44,20 +52,18 @@ async def roll_back(context: TickContext, canary: Canary) -> None:
         text = f"Rolling back {canary.full_name} failed checks threshold reached {canary.failed_checks}"
         await context.send_warning(canary, text)
     await context.router.write(canary, Weights(TOTAL_WEIGHT, 0))
-    await context.send_warning(
-        canary.with_phase(flagger_canary.FAILED), f"Canary failed! Scaling down {canary.full_name}"
-    )
+    await context.send_warning(canary.with_phase(FAILED), f"Canary failed! Scaling down {canary.full_name}")
     await context.deployments.scale_to_zero(canary)
-    await context.sync(canary, flagger_canary.FAILED)
-    await run_post_rollout_webhooks(context, canary, flagger_canary.FAILED)
+    await context.sync(canary, FAILED)
+    await run_post_rollout_webhooks(context, canary, FAILED)
 
 
 async def fail_promotion(context: TickContext, canary: Canary, reason: NotReadyError) -> None:
     """Send all traffic to the canary, because the pods of the primary do not become ready with the new template."""
     await context.send_warning(canary, f"Promotion of {canary.target_full_name} failed, primary not ready: {reason}")
     await context.router.write(canary, Weights(0, TOTAL_WEIGHT))
-    await context.sync(canary, flagger_canary.FAILED, weight=TOTAL_WEIGHT)
-    await run_post_rollout_webhooks(context, canary, flagger_canary.FAILED)
+    await context.sync(canary, FAILED, weight=TOTAL_WEIGHT)
+    await run_post_rollout_webhooks(context, canary, FAILED)
 
 
 async def run_post_rollout_webhooks(context: TickContext, canary: Canary, phase: str) -> None:
@@ -79,7 +85,7 @@ async def advance_weight(context: TickContext, canary: Canary, weights: Weights)
     step = canary.next_step(weights.canary)
     if step <= 0:
         return
-    if canary.phase != flagger_canary.WAITING_PROMOTION and not await _is_increase_confirmed(context, canary):
+    if canary.phase != WAITING_PROMOTION and not await _is_increase_confirmed(context, canary):
         return
     if weights.canary >= canary.max_weight:
         await _promote(context, canary)
@@ -99,7 +105,7 @@ async def shift_to_primary(context: TickContext, canary: Canary, weights: Weight
     if step == 0:
         await context.send_event(canary, "Routing all traffic to primary")
         await context.router.write(canary, Weights(TOTAL_WEIGHT, 0))
-        await context.status_writer.phase(canary, flagger_canary.FINALISING)
+        await context.status_writer.phase(canary, FINALISING)
         return
     if weights.canary <= 0:
         return
@@ -107,7 +113,7 @@ async def shift_to_primary(context: TickContext, canary: Canary, weights: Weight
     await context.router.write(canary, shifted)
     await context.send_event(canary, f"Advance {canary.full_name} primary weight {shifted.primary}")
     if shifted.primary == TOTAL_WEIGHT:
-        await context.status_writer.phase(canary, flagger_canary.FINALISING)
+        await context.status_writer.phase(canary, FINALISING)
     else:
         await context.status_writer.set(canary, canaryWeight=shifted.canary)
 
@@ -115,9 +121,9 @@ async def shift_to_primary(context: TickContext, canary: Canary, weights: Weight
 async def finalise(context: TickContext, canary: Canary) -> None:
     """Scale the canary to 0, and set the status to Succeeded."""
     await context.deployments.scale_to_zero(canary)
-    await context.status_writer.phase(canary, flagger_canary.SUCCEEDED)
-    succeeded = canary.with_phase(flagger_canary.SUCCEEDED)
-    await run_post_rollout_webhooks(context, succeeded, flagger_canary.SUCCEEDED)
+    await context.status_writer.phase(canary, SUCCEEDED)
+    succeeded = canary.with_phase(SUCCEEDED)
+    await run_post_rollout_webhooks(context, succeeded, SUCCEEDED)
     await context.send_event(succeeded, f"Promotion completed! Scaling down {canary.target_full_name}")
 
 
@@ -131,9 +137,9 @@ async def skip_analysis(context: TickContext, canary: Canary) -> None:
     await context.send_event(canary, f"Copying {canary.target_full_name} template spec to {primary}")
     await context.deployments.promote(canary)
     await context.deployments.scale_to_zero(canary)
-    await context.status_writer.phase(canary, flagger_canary.SUCCEEDED)
-    succeeded = canary.with_phase(flagger_canary.SUCCEEDED)
-    await run_post_rollout_webhooks(context, succeeded, flagger_canary.SUCCEEDED)
+    await context.status_writer.phase(canary, SUCCEEDED)
+    succeeded = canary.with_phase(SUCCEEDED)
+    await run_post_rollout_webhooks(context, succeeded, SUCCEEDED)
     await context.send_event(
         succeeded, f"Promotion completed! Canary analysis was skipped for {canary.target_full_name}"
     )
@@ -143,7 +149,7 @@ async def _is_increase_confirmed(context: TickContext, canary: Canary) -> bool:
     for hook in canary.webhooks_of_type("confirm-traffic-increase"):
         name = hook["name"]
         try:
-            await context.webhooks.call(canary, hook, flagger_canary.PROGRESSING)
+            await context.webhooks.call(canary, hook, PROGRESSING)
         except WebhookFailedError:
             text = f"Halt {canary.full_name} advancement waiting for traffic increase approval {name}"
             await context.send_warning(canary, text)
@@ -158,19 +164,19 @@ async def _promote(context: TickContext, canary: Canary) -> None:
     primary = f"{canary.primary}.{canary.namespace}"
     await context.send_event(canary, f"Copying {canary.target_full_name} template spec to {primary}")
     await context.deployments.promote(canary)
-    await context.status_writer.phase(canary, flagger_canary.PROMOTING)
+    await context.status_writer.phase(canary, PROMOTING)
 
 
 async def _is_promotion_confirmed(context: TickContext, canary: Canary) -> bool:
     for hook in canary.webhooks_of_type("confirm-promotion"):
         name = hook["name"]
         try:
-            await context.webhooks.call(canary, hook, flagger_canary.PROGRESSING)
+            await context.webhooks.call(canary, hook, PROGRESSING)
         except WebhookFailedError:
-            if canary.phase == flagger_canary.WAITING_PROMOTION:
+            if canary.phase == WAITING_PROMOTION:
                 await context.status_writer.set(canary, iterations=int(canary.analysis.get("iterations", 0)) - 1)
                 return False
-            await context.status_writer.phase(canary, flagger_canary.WAITING_PROMOTION)
+            await context.status_writer.phase(canary, WAITING_PROMOTION)
             text = f"Halt {canary.full_name} advancement waiting for promotion approval {name}"
             await context.send_warning(canary, text)
             return False

@@ -10,8 +10,7 @@ from typing import Any
 
 from daemon.cluster.correlation import roles
 from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction, DefaultMode
-from daemon.monitoring.promql import analysis as promql_analysis
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql import analysis, syntax
 from daemon.monitoring.promql.analysis import Labels
 from daemon.monitoring.promql.syntax import Expression, PromqlError, Selector
 from daemon.monitoring.request_metrics import unanswered
@@ -74,10 +73,10 @@ class AlertingRule:
     @property
     def selected_values(self) -> dict[str, str]:
         """The label values that all selectors of the expression require."""
-        return {} if self.expression is None else promql_analysis.find_selected_values(self.expression)
+        return {} if self.expression is None else analysis.find_selected_values(self.expression)
 
-    def find_selectors(self, recordings: promql_analysis.Recordings) -> list[Selector]:
-        return [] if self.expression is None else promql_analysis.find_selectors(self.expression, recordings)
+    def find_selectors(self, recordings: analysis.Recordings) -> list[Selector]:
+        return [] if self.expression is None else analysis.find_selectors(self.expression, recordings)
 
     def has_label(self, name: str) -> bool:
         """Whether the alert has this label with a value."""
@@ -113,7 +112,7 @@ def read_rules(documents: Sequence[Document]) -> Rules:
         expression, _ = _parse_expression(body.get("expr"))
         if expression is not None:
             name = str(body["record"])
-            labels = promql_analysis.find_labels(expression, recorded_labels).add(_to_texts(body.get("labels")))
+            labels = analysis.find_labels(expression, recorded_labels).add(_to_texts(body.get("labels")))
             # Several rules can record the same series with different labels.
             known = recorded_labels.get(name)
             recorded_labels[name] = labels if known is None else known.intersect(labels)
@@ -145,9 +144,9 @@ def _read_alerting_rule(
     recorded_labels: Mapping[str, Labels],
 ) -> AlertingRule:
     expression, problem = _parse_expression(body.get("expr"))
-    labels = promql_analysis.ALL_LABELS
+    labels = analysis.ALL_LABELS
     if expression is not None:
-        labels = promql_analysis.find_labels(expression, recorded_labels)
+        labels = analysis.find_labels(expression, recorded_labels)
     return AlertingRule(
         document=document,
         path=path,
@@ -166,7 +165,7 @@ def _read_alerting_rule(
 
 def _parse_expression(text: Any) -> tuple[Expression | None, str]:
     try:
-        return promql_syntax.parse(str(text)), ""
+        return syntax.parse(str(text)), ""
     except PromqlError as error:
         return None, str(error)
 
@@ -249,7 +248,7 @@ def _examine_version(
     names = context.labels.version
     fixed = {
         f'{one.label}="{one.value}"'
-        for selector in promql_analysis.find_selectors(expression, rules.recordings)
+        for selector in analysis.find_selectors(expression, rules.recordings)
         for one in selector.matchers
         if one.label in names and one.value not in _UNKNOWN_VERSIONS
         and (one.operator == "=" or (one.operator == "=~" and _PLAIN_PATTERN.fullmatch(one.value)))
@@ -265,7 +264,7 @@ def _examine_version(
 
 
 def _examine_annotations(rule: AlertingRule, expression: Expression, rules: Rules) -> Iterator[Finding]:
-    scale = promql_analysis.find_scale(expression, rules.recordings)
+    scale = analysis.find_scale(expression, rules.recordings)
     for name, text in rule.annotations.items():
         where = rule.locate("annotations", name)
         percent = next((one for one in _PERCENT_TEMPLATE.finditer(text) if "humanizePercentage" not in one["value"]
@@ -293,7 +292,7 @@ def _examine_annotations(rule: AlertingRule, expression: Expression, rules: Rule
 def _examine_window(
     rule: AlertingRule, expression: Expression, rules: Rules, scrape_interval: float | None
 ) -> Iterator[Finding]:
-    window = min(promql_analysis.find_windows(expression, rules.recordings), default=None)
+    window = min(analysis.find_windows(expression, rules.recordings), default=None)
     if scrape_interval and window is not None and window < 2 * scrape_interval:
         yield fail(
             "rules/short-window",
@@ -314,8 +313,8 @@ def _examine_duration(
     rule: AlertingRule, expression: Expression, rules: Rules, context: DoctorContext
 ) -> Iterator[Finding]:
     """The time that the rule itself adds, at an error rate of 5% or at its threshold, if that is higher."""
-    condition = promql_analysis.find_error_condition(expression, rules.recordings, 0.05)
-    window = max(promql_analysis.find_windows(expression, rules.recordings), default=0.0)
+    condition = analysis.find_error_condition(expression, rules.recordings, 0.05)
+    window = max(analysis.find_windows(expression, rules.recordings), default=0.0)
     filling = 0.0
     if condition is not None:
         threshold, window = condition.threshold, condition.window
@@ -351,7 +350,7 @@ def find_error_thresholds(rules: Rules, context: DoctorContext) -> list[tuple[fl
         for rule in rules.alerts
         if rule.expression is not None
         and context.find_action(rule.fixed_labels) is AlertAction.ROLLBACK
-        and (threshold := promql_analysis.find_error_threshold(rule.expression, rules.recordings)) is not None
+        and (threshold := analysis.find_error_threshold(rule.expression, rules.recordings)) is not None
     ]
 
 
@@ -360,8 +359,8 @@ def examine_thresholds(rules: Rules, canaries: Sequence[FlaggerCanary], context:
     error_rules = dict(find_error_thresholds(rules, context))
     relative_latency_rule = next(
         (rule for rule in rules.alerts if rule.expression is not None
-         and promql_analysis.is_quantile(rule.expression, rules.recordings)
-         and promql_analysis.compares_measurements(rule.expression)),
+         and analysis.is_quantile(rule.expression, rules.recordings)
+         and analysis.compares_measurements(rule.expression)),
         None,
     )  # fmt: skip
     findings: list[Finding] = []
@@ -404,7 +403,7 @@ def _find_allowed_error_rate(metric: Mapping[str, Any]) -> float | None:
     scale: float | None = 100.0 if metric.get("name") == "request-success-rate" else None
     if query := metric.get("query"):
         try:
-            scale = promql_analysis.find_scale(promql_syntax.parse(str(query)), {})
+            scale = analysis.find_scale(syntax.parse(str(query)), {})
         except PromqlError:
             scale = None
     if scale is None:
@@ -418,7 +417,7 @@ def _measures_latency(metric: Mapping[str, Any]) -> bool:
     if metric.get("name") == "request-duration":
         return True
     try:
-        return promql_analysis.is_quantile(promql_syntax.parse(str(metric.get("query") or "0")), {})
+        return analysis.is_quantile(syntax.parse(str(metric.get("query") or "0")), {})
     except PromqlError:
         return False
 

@@ -9,14 +9,13 @@ import aiohttp
 from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies, cpu_time
 from daemon.app.rollbacks import build_sources
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import failures_by_location, seconds_to_detection
 from daemon.detection.sampling.gateway_reader import GatewayReader
 from daemon.detection.sampling.request_readers import Measurement, PodReader
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.records.revision_lists import NO_CANARY
 from daemon.model.canary import Canary
-from daemon.monitoring.promql import syntax as promql_syntax
-from daemon.monitoring.promql import templates as model_promql
+from daemon.monitoring.promql import syntax, templates
 from daemon.monitoring.promql.syntax import PromqlError
 from daemon.release.gates.checks.templates import VARIABLES
 from daemon.settings import Settings
@@ -67,7 +66,7 @@ def _find_problems(name: str, check: Mapping[str, Any], context: DoctorContext) 
 
 def _examine_query(name: str, where: str, query: object, context: DoctorContext) -> Iterator[Finding]:
     try:
-        expression = promql_syntax.parse(model_promql.fill(str(query), _TEMPLATE_VALUES))
+        expression = syntax.parse(templates.fill(str(query), _TEMPLATE_VALUES))
     except (PromqlError, KeyError, ValueError) as error:
         yield warn("checks/invalid-query", where, f"{name}: {error}", "valid PromQL", "test the query in Prometheus")
         return
@@ -191,8 +190,8 @@ def _describe_speed(where: str, measured: list[Measurement], interval: float, co
     """``interval``: the seconds between two measurements that the pods and the CPU share allow."""
     duration = sum(one.seconds for one in measured) or 1.0
     canary, stable = (sum(one.requests[side] for one in measured) / duration for side in (0, 1))
-    pods = max((len(detection.failures_by_location(one.canary, one.stable)) for one in measured), default=0)
-    seconds = detection.seconds_to_detection(canary, stable, configured.limits, interval=interval, canary_pods=pods)
+    pods = max((len(failures_by_location(one.canary, one.stable)) for one in measured), default=0)
+    seconds = seconds_to_detection(canary, stable, configured.limits, interval=interval, canary_pods=pods)
     source = "the gateways" if measured and measured[-1].gateway is not None else "its pods"
     rates = f"{source} can be read; {canary:.1f} requests/s on the canary, {stable:.1f} on stable"
     if seconds > _SLOW_SECONDS:

@@ -9,7 +9,7 @@ from daemon.app.controller_objects import ControllerObjects
 from daemon.app.dependencies import SystemClock
 from daemon.cluster.policy import discovery, empty_routes
 from daemon.cluster.policy.replica_canaries import find_replica_canaries
-from daemon.follow_ups.helm import policy as helm_follow_up
+from daemon.follow_ups.helm import policy
 from daemon.kubernetes.flagger.canary import is_hold_only
 from daemon.kubernetes.workloads.deployments import read_deployment
 from daemon.kubernetes.workloads.services import read_service
@@ -319,7 +319,7 @@ def _examine_workloads(canary: Canary, document: Document, store: DocumentStore)
 
 
 def _examine_helm(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
-    if warning := helm_follow_up.describe_client_side_apply(store.store.own_routes(canary)):
+    if warning := policy.describe_client_side_apply(store.store.own_routes(canary)):
         yield warn(
             "canary/helm-client-side", document.locate(), warning, "server-side apply",
             "upgrade the release once with Helm 4 and --server-side=true",

@@ -5,7 +5,7 @@ import enum
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any
 
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import WEBHOOK_PATH
 from daemon.model.alert import AlertAction, DefaultMode, LabelNames, PolicyRule, find_rule
 from daemon.model.canary import Canary
 from daemon.model.gate import GateProfile
@@ -20,7 +20,7 @@ from daemon.util.parsing.matchers import Matcher
 
 
 ALERTMANAGER_PATH = alert_routing.WEBHOOK_PATH
-FLAGGER_PATH = flagger.WEBHOOK_PATH
+FLAGGER_PATH = WEBHOOK_PATH
 MAX_ROLLBACK_SECONDS = 120.0
 """Time that Flagger alone may need until it rolls back."""
 

@@ -19,8 +19,8 @@ from daemon.model.alert import LabelNames
 from daemon.model.annotations import PROFILE
 from daemon.model.gate import SHORT_WEBHOOK_PATHS, GateProfile, find_short_webhook
 from daemon.model.resources import DEPLOYMENT
-from daemon.monitoring.promql import analysis as promql_analysis
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql import syntax
+from daemon.monitoring.promql.analysis import find_selectors
 from daemon.monitoring.promql.syntax import Expression, LabelMatcher, PromqlError, Selector
 from daemon.setup.doctor.canaries import FlaggerCanary
 from daemon.setup.doctor.documents import Document
@@ -337,7 +337,7 @@ def _examine_metric(
     if not query:
         return
     try:
-        selectors = find_selectors_of_both_versions(promql_syntax.parse(_fill_template(query)), context.labels)
+        selectors = find_selectors_of_both_versions(syntax.parse(_fill_template(query)), context.labels)
     except PromqlError as error:
         yield warn("canary/invalid-query", where, f"{name}: {error}", "valid PromQL", "test the query in Prometheus")
         return
@@ -368,6 +368,6 @@ def find_selectors_of_both_versions(expression: Expression, labels: LabelNames) 
         return matcher.label in version_labels and bool(_STABLE_NAME.search(matcher.value))
 
     return [
-        one for one in promql_analysis.find_selectors(expression, {})
+        one for one in find_selectors(expression, {})
         if not any(map(selects_canary, one.matchers)) and not _CANARY_NAME.search(one.metric)
     ]  # fmt: skip

@@ -5,8 +5,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from daemon.cluster.store import Store
 from daemon.kubernetes.gitops import ignore_rules
-from daemon.kubernetes.gitops import objects as gitops
 from daemon.kubernetes.gitops.field_owners import FieldOwners, find_weight_fields
+from daemon.kubernetes.gitops.objects import ARGOCD_CONFIG, RESOURCES
 from daemon.model import git_changes
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.field_owner import FieldOwner, Undo
@@ -45,10 +45,10 @@ async def examine_cluster(
 
 def examine_files(store: DocumentStore, documents: Sequence[Document]) -> Iterator[Finding]:
     """Files do not show who deploys an object. A rule that matches it does."""
-    shared = [one.data for one in documents if (one.kind, one.name) == ("ConfigMap", gitops.ARGOCD_CONFIG)]
+    shared = [one.data for one in documents if (one.kind, one.name) == ("ConfigMap", ARGOCD_CONFIG)]
     for document in documents:
         kind = "Application" if document.kind == "ApplicationSet" else document.kind
-        if kind not in {resource.kind for resource in gitops.RESOURCES.values()}:
+        if kind not in {resource.kind for resource in RESOURCES.values()}:
             continue
         owner_kind, spec = FollowUpKind(kind), mapping(document.data.get("spec"))
         if document.kind == "ApplicationSet":

@@ -20,12 +20,12 @@ import aiohttp
 
 from daemon.kubernetes.flagger.canary import read_webhook_url
 from daemon.monitoring.prometheus.api import PrometheusApi, describe_missing_data
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql.templates import metric_names, select_metric
 from daemon.monitoring.request_metrics import families
 from daemon.monitoring.request_metrics.description import CLUSTER_LABELS
 from daemon.oncall.notices import notifiers
 from daemon.settings import Settings
-from daemon.settings import fields as options
+from daemon.settings.fields import parse_entries
 from daemon.settings.rollbacks import ProofSettings
 from daemon.setup.doctor import alert_rules, canaries, cluster_state, documents, flagger_config
 from daemon.setup.doctor.documents import Document
@@ -267,11 +267,11 @@ async def _examine_known_metrics(settings: Settings, api: PrometheusApi) -> list
 async def _examine_metrics(proof: ProofSettings, api: PrometheusApi) -> list[Finding]:
     """The metrics with which the daemon proves that a canary gets no traffic."""
     where, findings = "proof.prometheus_query", []
-    names = promql.metric_names(proof.prometheus_query)
+    names = metric_names(proof.prometheus_query)
     if not names:
         return [not_checked("endpoints/metric-unknown", where, "the query is not PromQL, or names no metric")]
     for name in names:
-        answer = await _get_from_prometheus(api, "label/__name__/values", {"match[]": promql.select_metric(name)})
+        answer = await _get_from_prometheus(api, "label/__name__/values", {"match[]": select_metric(name)})
         if answer.is_unresolved:
             break  # _examine_answer reports this
         if answer.status != 200:
@@ -310,7 +310,7 @@ async def examine_notifiers(settings: Settings) -> list[Finding]:
 async def _examine_notifier(name: str, given: Mapping[str, Any]) -> Finding:
     where = f"{notifiers.SETTING}.{name}"
     try:
-        entries = options.parse_entries({name: given}, notifiers.find_kinds(), notifiers.SETTING)
+        entries = parse_entries({name: given}, notifiers.find_kinds(), notifiers.SETTING)
     except errors.ConfigurationError as error:
         is_about_files = all("expected a readable file" in line for line in str(error).splitlines())
         if is_about_files and (unread := _examine_pod_files(where, given, "channels")):

@@ -17,7 +17,7 @@ from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.protection import protect_command
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql.syntax import Call, iterate_nodes
 from daemon.setup.doctor.alert_rules import AlertingRule
 from daemon.setup.doctor.canaries import DocumentStore
 from daemon.setup.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
@@ -202,8 +202,8 @@ def _list_stated(rule: AlertingRule, labels: Mapping[str, str]) -> list[tuple[st
 
 def _find_selected(rule: AlertingRule) -> dict[str, str]:
     """The labels of the result that have the value of a matcher, as with ``sum by (app) (errors{app="cart"})``."""
-    nodes = promql_syntax.iterate_nodes(rule.expression) if rule.expression else ()
-    if any(isinstance(node, promql_syntax.Call) and node.function.startswith("label_") for node in nodes):
+    nodes = iterate_nodes(rule.expression) if rule.expression else ()
+    if any(isinstance(node, Call) and node.function.startswith("label_") for node in nodes):
         return {}
     selected = rule.selected_values.items()
     return {name: value for name, value in selected if rule.result_labels.has(name) and name not in rule.labels}

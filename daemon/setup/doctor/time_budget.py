@@ -14,7 +14,7 @@ from typing import Any
 
 from daemon.model.alert import AlertAction
 from daemon.monitoring.alertmanager.alert_routing import find_routes
-from daemon.monitoring.promql import analysis as promql_analysis
+from daemon.monitoring.promql.analysis import find_error_condition, find_selectors
 from daemon.monitoring.promql.syntax import Expression
 from daemon.setup.doctor import alertmanager_config
 from daemon.setup.doctor.alert_rules import AlertingRule, Rules, find_error_thresholds, measures_requests
@@ -146,7 +146,7 @@ def _build_path(
     """None if the rule does not fire at this error rate."""
     if rule.expression is None:
         return None
-    condition = promql_analysis.find_error_condition(rule.expression, rules.recordings, error_rate)
+    condition = find_error_condition(rule.expression, rules.recordings, error_rate)
     if condition is None or condition.threshold >= error_rate:
         return None
     threshold, window = condition.threshold, condition.window
@@ -206,7 +206,7 @@ def _build_vmalert_segment(expression: Expression, rules: Rules, evaluation: flo
     """vmalert queries the past, and a rule sees the result of a recording rule only in the next round."""
     level, rounds = [expression], 0
     while rounds < _MAX_ROUNDS:
-        names = {found.metric for one in level for found in promql_analysis.find_selectors(one, {})}
+        names = {found.metric for one in level for found in find_selectors(one, {})}
         if not (level := [rules.recordings[name] for name in names & rules.recordings.keys()]):
             break
         rounds += 1

@@ -11,7 +11,7 @@ from typing import Any
 
 from daemon.cluster.policy import discovery
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import DRILL
 from daemon.kubernetes.workloads.deployments import read_deployment
 from daemon.model.resources import CANARIES, DEPLOYMENTS, Resource
 from daemon.setup.drill import routes
@@ -225,7 +225,7 @@ def build_canary(namespace: str, identity: str, expires_at: str, route_kind: str
     return {
         "apiVersion": CANARIES.api_version,
         "kind": CANARIES.kind,
-        "metadata": _metadata(namespace, identity, **{flagger.DRILL: "true", EXPIRES_ANNOTATION: expires_at}),
+        "metadata": _metadata(namespace, identity, **{DRILL: "true", EXPIRES_ANNOTATION: expires_at}),
         "spec": {
             "suspend": True,  # Flagger changes no weight and creates no Service
             "provider": routes.KINDS[route_kind].flagger_provider,

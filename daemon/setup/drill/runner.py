@@ -19,14 +19,13 @@ from daemon.kubernetes import port_forward
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.records import rollback_client
 from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE
-from daemon.model import alert as model_alert
-from daemon.model.alert import LabelNames
+from daemon.model.alert import DRILL_ALERTNAME, DRILL_DRY_RUN_MODE, DRILL_ID_LABEL, DRILL_MODE_LABEL, LabelNames
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import ROLLBACKS
 from daemon.model.rollback import NewRollback, RollbackPhase, StatusPatch, Timeline, Trigger
 from daemon.model.rollback_status import DrillOutcome, DrillResult
-from daemon.monitoring.alertmanager import alerts as alertmanager
 from daemon.monitoring.alertmanager.alert_delivery import choose_drill_labels, find_notified, find_own_receivers
+from daemon.monitoring.alertmanager.alerts import AlertmanagerAlerts
 from daemon.settings import Settings
 from daemon.setup.drill import objects
 from daemon.setup.drill.objects import TestCanary
@@ -50,22 +49,19 @@ def build_alert_labels(
 ) -> dict[str, str]:
     """Labels that both the configuration (``names``) and the shipped Alertmanager route understand."""
     labels = {
-        "alertname": model_alert.DRILL_ALERTNAME, "severity": "critical", "namespace": namespace, "canary": canary,
-        names.namespace[0]: namespace, names.canary[0]: canary, model_alert.DRILL_ID_LABEL: identity,
+        "alertname": DRILL_ALERTNAME, "severity": "critical", "namespace": namespace, "canary": canary,
+        names.namespace[0]: namespace, names.canary[0]: canary, DRILL_ID_LABEL: identity,
     }  # fmt: skip
     if dry_run:
         # Without a workload, the alert inhibits no warnings about the real canary.
-        return labels | {model_alert.DRILL_MODE_LABEL: model_alert.DRILL_DRY_RUN_MODE}
+        return labels | {DRILL_MODE_LABEL: DRILL_DRY_RUN_MODE}
     # The shipped route groups by these labels, so a drill does not wait for the group of an earlier one.
     return labels | {"workload": canary, "version": identity}
 
 
 def build_silence(labels: Mapping[str, str], start: datetime.datetime, end: datetime.datetime) -> dict[str, Any]:
     return {
-        "matchers": [
-            {"name": name, "value": labels[name], "isRegex": False}
-            for name in ("alertname", model_alert.DRILL_ID_LABEL)
-        ],
+        "matchers": [{"name": name, "value": labels[name], "isRegex": False} for name in ("alertname", DRILL_ID_LABEL)],
         "createdBy": "pullback",
         "comment": "Test alert of Pullback",
         "startsAt": formats.format_time(start),
@@ -87,7 +83,7 @@ class AlertSender:
     async def fire(self, now: datetime.datetime, seconds: float) -> None:
         """The alert ends after ``seconds``. Raises DrillFailedError if no replica accepts it."""
         settings = self._settings
-        reader = alertmanager.AlertmanagerAlerts(
+        reader = AlertmanagerAlerts(
             self._session, urls=[url.removesuffix(_PATH) for url in self._urls], receiver="", is_selected=bool,
             bearer_token_file=settings.bearer_token_file, username=settings.username,
             password_file=settings.password_file, timeout=settings.timeout, ca_file=settings.ca_file,
@@ -116,7 +112,7 @@ class AlertSender:
 
     async def describe_routing(self) -> str:
         """The receivers of the alert, and what silences or inhibits it. Empty if Alertmanager does not answer."""
-        query = {"filter": f'{model_alert.DRILL_ID_LABEL}="{self._labels[model_alert.DRILL_ID_LABEL]}"'}
+        query = {"filter": f'{DRILL_ID_LABEL}="{self._labels[DRILL_ID_LABEL]}"'}
         for url in self._urls:
             try:
                 return _describe_alert(json.loads(await self._request("GET", url, params=query))[0])

@@ -13,7 +13,7 @@ from daemon.kubernetes.status_fields import read_list
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import PODS, SERVICES
 from daemon.monitoring.prometheus import request_series
-from daemon.monitoring.promql import scope as promql_scope
+from daemon.monitoring.promql import scope
 from daemon.monitoring.request_metrics import (
     alert_rules,
     blind_spots,
@@ -201,7 +201,7 @@ class RulePlanner:
     async def _query(self, query: str) -> list[Series]:
         """Only the series that a rule of this canary can see."""
         if label := self.operator.enforced_label:
-            query = promql_scope.restrict(query, {label: match_exactly(label, self.canary.ref.namespace)})
+            query = scope.restrict(query, {label: match_exactly(label, self.canary.ref.namespace)})
         return await self.prometheus.read_series(query)
 
     async def _plan_scraping(self, pod: MeasuredPod, url: yarl.URL, *, with_stable: bool) -> list[Change]:

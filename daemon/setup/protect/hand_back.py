@@ -13,8 +13,8 @@ from daemon.app.cluster_view import ClusterView
 from daemon.cluster.route_writer import RouteWriter
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger import canary as flagger
 from daemon.kubernetes.flagger.adapter import FlaggerAdapter
+from daemon.kubernetes.flagger.canary import read_webhook_type
 from daemon.kubernetes.flagger.writer import FlaggerWriter, Patch, plan_suspension
 from daemon.model import annotations, webhook_copy
 from daemon.model.canary import Canary
@@ -60,7 +60,7 @@ class HandBack:
             webhook
             for webhook in webhooks.read(document)
             if not webhooks.is_own(webhook, self.service)
-            or (is_asked and flagger.read_webhook_type(webhook) == WebhookType.ROLLBACK)
+            or (is_asked and read_webhook_type(webhook) == WebhookType.ROLLBACK)
         ]
 
     def has_flagger_work(self, canary: Canary) -> bool:

@@ -5,7 +5,16 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import (
+    COUNTED_WEBHOOKS,
+    HOLD_ONLY,
+    HOLD_WEBHOOKS,
+    WEBHOOK_PATH,
+    build_webhooks,
+    calls_pullback,
+    is_hold_only,
+    read_webhook_url,
+)
 from daemon.kubernetes.flagger.writer import FlaggerWriter, Patch, plan_suspension
 from daemon.model import suspension, webhook_copy
 from daemon.model.annotations import HELD_AT, HOLD, PROTECTION
@@ -38,8 +47,8 @@ def read(canary: Mapping[str, Any]) -> list[Webhook]:
 
 def is_own(webhook: Webhook, service: str) -> bool:
     """``service`` is NAME.NAMESPACE of the daemon. Other services also have short paths such as ``/rollback``."""
-    url = urllib.parse.urlsplit(flagger.read_webhook_url(webhook))
-    return flagger.WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
+    url = urllib.parse.urlsplit(read_webhook_url(webhook))
+    return WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
 
 
 def add(
@@ -54,17 +63,17 @@ def add(
 ) -> list[Webhook]:
     """Also gives Pullback's existing webhooks the current credentials. Without ``gates``, it adds only holds."""
     built: dict[str, dict[str, Any]] = {
-        one["type"]: one for one in flagger.build_webhooks(url, namespace, password, with_counted=True)
+        one["type"]: one for one in build_webhooks(url, namespace, password, with_counted=True)
     }
     for one in () if password else built.values():
         one["url"] = one["url"].replace(f"{namespace}:@", "")
     if gates:
-        missing = built.keys() - ({WebhookType.ROLLOUT} if with_pre_rollout else flagger.COUNTED_WEBHOOKS)
-        present = [one for one in present if not (is_own(one, service) and flagger.is_hold_only(one))]
+        missing = built.keys() - ({WebhookType.ROLLOUT} if with_pre_rollout else COUNTED_WEBHOOKS)
+        present = [one for one in present if not (is_own(one, service) and is_hold_only(one))]
     else:
-        missing = {WebhookType.ROLLBACK, *flagger.HOLD_WEBHOOKS}
-        for type_ in flagger.HOLD_WEBHOOKS:
-            built[type_]["metadata"] = dict(flagger.HOLD_ONLY)
+        missing = {WebhookType.ROLLBACK, *HOLD_WEBHOOKS}
+        for type_ in HOLD_WEBHOOKS:
+            built[type_]["metadata"] = dict(HOLD_ONLY)
     webhooks = []
     for webhook in present:
         own = built.get(webhook_type(webhook)) if is_own(webhook, service) else None
@@ -87,12 +96,12 @@ def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[W
     def build_patch(document: Mapping[str, Any]) -> Patch:
         if read(document) != present:
             raise errors.Conflict(f"the webhooks of the Canary {ref} have changed")
-        copy = WebhookCopy(tuple(filter(flagger.calls_pullback, wanted)))
+        copy = WebhookCopy(tuple(filter(calls_pullback, wanted)))
         return Patch({webhook_copy.ANNOTATION: copy.dump()}, analysis={"webhooks": list(wanted)})
 
     written = [webhook_type(one) for one in wanted if one not in present]
     action = f"set {describe(written)}"
-    if not set(written).isdisjoint(flagger.HOLD_WEBHOOKS):
+    if not set(written).isdisjoint(HOLD_WEBHOOKS):
         action += "; its releases then wait while Pullback does not run"
     if WebhookType.PRE_ROLLOUT in written:
         action += "; Flagger counts a refusal of pre-rollout, or a missing answer, as a failed check"

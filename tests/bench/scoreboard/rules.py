@@ -4,7 +4,7 @@ import contextlib
 import itertools
 from unittest import mock
 
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests import comparison
 from daemon.detection.policy.rules import RuleName
 
 OF_REQUESTS = tuple(itertools.takewhile(lambda rule: rule is not RuleName.PODS, RuleName))
@@ -16,9 +16,9 @@ def switched_off(rule):
     def without_rule(find):
         return lambda *arguments: [sign for sign in find(*arguments) if sign.rule != rule]
 
-    finders = {name: without_rule(getattr(detection, name)) for name in ("find_signs", "find_far_slower")}
+    finders = {name: without_rule(getattr(comparison, name)) for name in ("find_signs", "find_far_slower")}
     if rule == RuleName.SILENCE:
         # These conclude from a silence after its strike.
         finders |= dict.fromkeys(("describe_waits", "describe_lasting_silence"), lambda *_: "")
-    with mock.patch.multiple(detection, **finders):
+    with mock.patch.multiple(comparison, **finders):
         yield

@@ -12,7 +12,7 @@ from daemon.model.measurements import ChartRange
 from daemon.monitoring.access import ANONYMOUS
 from daemon.monitoring.prometheus.api import PrometheusApi
 from daemon.monitoring.prometheus.queries import PrometheusCanaryMetrics
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql.templates import metric_names
 from daemon.release.gates import checks
 from daemon.settings import Settings
 from daemon.setup.doctor import examination, live_endpoints
@@ -113,4 +113,4 @@ async def test_queries_ask_for_current_data_unless_the_server_rejects_this():
     ],
 )
 def test_metric_names_come_from_the_parser(query, names):
-    assert promql.metric_names(query) == names
+    assert metric_names(query) == names

@@ -13,7 +13,7 @@ from aiohttp import web
 
 from daemon.model.route import Backend, CanaryBackends
 from daemon.monitoring.prometheus.queries import PrometheusTrafficMetrics
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql.templates import metric_names
 from daemon.rollback import zero_proof
 from tests.support.builders import objects as builders
 from tests.support.cluster import discovered_canary
@@ -60,7 +60,7 @@ async def test_a_service_of_both_versions_is_not_measured_as_the_canary() -> Non
     ],
 )
 def test_the_metric_names_of_a_query(query: str, names: tuple[str, ...]) -> None:
-    assert promql.metric_names(query) == names
+    assert metric_names(query) == names
 
 
 def time_at(seconds: float) -> datetime.datetime:

@@ -7,7 +7,7 @@ import types
 import pytest
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import read_canary
 from daemon.kubernetes.workloads import deployments
 from daemon.model.canary import CanaryRef, Revert
 from daemon.revert.clients import KubernetesRevertClient
@@ -47,7 +47,7 @@ async def canary(setup):
     await setup.add_canary()
     await setup.create(CONFIG_MAPS, config_map("settings", BAD))
     await set_pods(setup, "podinfo", "app:1", "settings")
-    return flagger.read_canary(await setup.get(CANARIES, "podinfo"))
+    return read_canary(await setup.get(CANARIES, "podinfo"))
 
 
 def pod_spec(image, name, secret=""):

@@ -13,7 +13,7 @@ import pytest
 
 from daemon.kubernetes.workloads.deployments import REVERTED, read_deployment, write_revert
 from daemon.model.canary import Revert
-from daemon.revert import policy as revert_plan
+from daemon.revert import policy
 from daemon.revert.clients import KubernetesRevertClient
 from daemon.revert.task import Reverter
 from daemon.traffic.controllers.kinds import flagger
@@ -379,7 +379,7 @@ async def test_flagger_completes_a_revert_if_it_starts_much_later(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path, pullback: Pullback, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(flagger, "STALLED_AFTER", datetime.timedelta(0))
-    monkeypatch.setattr(revert_plan, "MAX_REVERT_DURATION", datetime.timedelta(seconds=1))
+    monkeypatch.setattr(policy, "MAX_REVERT_DURATION", datetime.timedelta(seconds=1))
     async with promoted(cluster, setup, tmp_path) as system:
         command = asyncio.ensure_future(pullback("revert", "podinfo", "-n", setup.namespace, "--yes"))
         while not command.done():

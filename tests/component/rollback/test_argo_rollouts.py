@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from daemon.kubernetes.argo_rollouts import rollout as argo_rollouts
 from daemon.kubernetes.argo_rollouts.adapter import ArgoRolloutsAdapter
+from daemon.kubernetes.argo_rollouts.rollout import parse_rollout
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.annotations import ALERT_PAUSE_PREFIX
 from daemon.model.rollout_steps import Enforcement, StepChange
@@ -225,7 +225,7 @@ async def test_prometheus_is_not_used_as_proof_for_a_rollout(
 @pytest.mark.parametrize("change", [{"currentPodHash": "fix"}, {"stableRS": NEW}], ids=["next revision", "promoted"])
 async def test_an_instruction_reaches_only_the_release_for_which_it_was_planned(cluster, setup, change):
     await create_release(setup, BY_SERVICES)
-    observed = argo_rollouts.parse_rollout(await setup.get(ROLLOUTS, NAME)).canary
+    observed = parse_rollout(await setup.get(ROLLOUTS, NAME)).canary
     await setup.merge(ROLLOUTS, f"{NAME}/status", {"status": change})
     before = await setup.get(ROLLOUTS, NAME)
 
@@ -241,7 +241,7 @@ async def test_an_instruction_reaches_only_the_release_for_which_it_was_planned(
 @pytest.mark.parametrize("end", [Enforcement(is_paused=False), Enforcement(step=StepChange(1, resumes=True))])
 async def test_the_end_of_a_pause_fails_if_another_replica_has_added_one(cluster, setup, end):
     await create_release(setup, BY_SERVICES)
-    outdated = argo_rollouts.parse_rollout(await setup.get(ROLLOUTS, NAME)).canary
+    outdated = parse_rollout(await setup.get(ROLLOUTS, NAME)).canary
     async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=5.0) as client:
         adapter = ArgoRolloutsAdapter(client, Actor(setup.namespace))
         pause = {ALERT_PAUSE_PREFIX + "aaaa": f"{NEW} 2030-01-01T00:00:00Z Errors"}

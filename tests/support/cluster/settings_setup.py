@@ -2,7 +2,7 @@
 
 import contextlib
 
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import read_canary
 from daemon.kubernetes.records import revision_client
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.daemon_runner import eventually
@@ -47,7 +47,7 @@ class SettingsRelease:
         await eventually(self.is_recorded)
 
     async def is_recorded(self):
-        canary = flagger.read_canary(await self.system.simulator.canary())
+        canary = read_canary(await self.system.simulator.canary())
         history = next(reversed((await read_histories(self.setup)).values()), None)
         recorded = history and (history.candidate if canary.is_under_analysis else history.serving)
         return recorded and recorded.release == canary.release and history.copies.keys() == history.digests

@@ -7,7 +7,7 @@ from pydantic.json_schema import GenerateJsonSchema
 from daemon.oncall.notices import notifiers
 from daemon.release.gates import checks
 from daemon.settings import Settings
-from daemon.settings import fields as options
+from daemon.settings.fields import parse_seconds
 
 _BOUNDS = {"ge": "minimum", "gt": "exclusiveMinimum", "le": "maximum", "lt": "exclusiveMaximum"}
 
@@ -15,7 +15,7 @@ _BOUNDS = {"ge": "minimum", "gt": "exclusiveMinimum", "le": "maximum", "lt": "ex
 class _SchemaWithDurations(GenerateJsonSchema):
     def function_before_schema(self, schema):
         found = super().function_before_schema(schema)
-        return found | {"type": "duration"} if schema["function"]["function"] is options.parse_seconds else found
+        return found | {"type": "duration"} if schema["function"]["function"] is parse_seconds else found
 
 
 def _rule(schema, definitions):

@@ -11,8 +11,7 @@ import zlib
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
-from daemon.detection.policy.requests import comparison as detection
-from daemon.detection.policy.requests.comparison import Comparison
+from daemon.detection.policy.requests.comparison import Comparison, add_interval
 from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
 from daemon.model.verdict import VerdictState
 from tests.support.traffic.controller import Controller
@@ -181,7 +180,7 @@ class Release:
 def _compare(release, seconds):
     comparison = Comparison()
     for _, canary, stable in release.intervals(seconds):
-        comparison = detection.add_interval(comparison, canary, stable, release.interval, _LIMITS, pod_seconds=None)
+        comparison = add_interval(comparison, canary, stable, release.interval, _LIMITS, pod_seconds=None)
         yield comparison
 
 
@@ -196,7 +195,7 @@ def find_false_alarm(seed, seconds):
     canary_rate, total = release.canary_rate, release.canary_rate + release.stable_rate
     controller = Controller((100 * canary_rate / total,), math.inf, can_cut=seed % 2 == 0)
     for now, canary, stable in release.intervals(seconds):
-        controller.comparison = detection.add_interval(
+        controller.comparison = add_interval(
             controller.comparison, canary, stable, release.interval, _LIMITS, pod_seconds=None
         )
         controller.advance(now)

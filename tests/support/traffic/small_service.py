@@ -12,7 +12,7 @@ import random
 from typing import NamedTuple
 
 from daemon.detection.clients.status_names import name_status
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import add_interval
 from daemon.model.measurements import EndpointCounters, GatewayInterval, PodInterval, RequestCounters, TrafficSplit
 from daemon.monitoring.request_metrics import families
 from tests.support.traffic.controller import Controller
@@ -197,7 +197,7 @@ class SmallService:
         pod_seconds, split = now - self._read_at, TrafficSplit(weight, self._ready(now), len(_STABLE))
         pods = self._read_pods(now) if pod_seconds >= self._read_every else ((), ())
         seconds, self._measured_at = now - self._measured_at, now
-        return detection.add_interval(
+        return add_interval(
             comparison, *pods, seconds, self._controller.limits, gateway, split=split, pod_seconds=pod_seconds
         )
 

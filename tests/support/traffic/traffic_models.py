@@ -8,7 +8,7 @@ import statistics
 from collections import Counter
 from collections.abc import Callable
 
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import Comparison, add_interval
 from daemon.model.measurements import (
     DetectionLimits,
     EndpointCounters,
@@ -175,12 +175,10 @@ class Traffic:
         split = TrafficSplit(weight, len(self.canary), len(self.stable))
         canary, stable = ([self._count(pod, at) for pod in pods] for pods in (self.canary, self.stable))
         gateway = self.gateway and GatewayInterval(*map(self._count_at_gateway, (canary, stable)), at)
-        return detection.add_interval(
-            comparison, canary, stable, self.interval, LIMITS, gateway, split=split, pod_seconds=None
-        )
+        return add_interval(comparison, canary, stable, self.interval, LIMITS, gateway, split=split, pod_seconds=None)
 
     def comparisons(self, seconds=SECONDS):
-        comparison = detection.Comparison()
+        comparison = Comparison()
         for number in range(round(seconds / self.interval)):
             comparison = self._add(comparison, number * self.interval, self.weight)
             yield comparison

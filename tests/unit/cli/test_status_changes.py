@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from daemon.cli.status_changes import ChangeReader
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import read_canary
 from tests.support.builders.rollouts import read_rollout
 from tests.support.cluster import controller_recordings
 
@@ -30,7 +30,7 @@ async def test_only_the_change_of_the_user_is_shown_during_a_release_and_after_i
         if "Rollout/cart" in objects:
             canary = read_rollout(objects["Rollout/cart"], lambda *_: ())
         else:
-            canary = flagger.read_canary(objects["Canary/cart"])
+            canary = read_canary(objects["Canary/cart"])
         history.append(SimpleNamespace(revision=canary.promoted_revision, promoted_at=len(history)))
         store = SimpleNamespace(canary={canary.ref: canary}.get, revisions=lambda _: history)
         entry = {"namespace": "shop", "name": "cart"}

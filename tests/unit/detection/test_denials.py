@@ -7,7 +7,7 @@ import statistics
 import pytest
 
 from daemon.detection.clients.request_counters import read_counters
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import Comparison, add_interval, find_signs
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, TrafficSplit
 from tests.support.traffic.controller import Controller
 from tests.support.traffic.gateway_pages import read_services
@@ -38,7 +38,7 @@ def release(answer, seed, *, takes_turns=True, scans=0, weights=(20, 30, 50), ca
             harmed += bool(status and is_canary)
             (canary if is_canary else stable).append(status or (404 if chance > 0.98 else 200))
         sent = GatewayInterval(_count_at_gateway(canary), _count_at_gateway(stable))
-        controller.comparison = detection.add_interval(
+        controller.comparison = add_interval(
             controller.comparison,
             (),
             (),
@@ -142,16 +142,14 @@ def _count_at_pod(views):
 
 def _find_signs_of_views(seed, lost=""):
     """Two minutes at 5%. On both versions, 2% of the requests go to unknown paths."""
-    source, comparison, limits = random.Random(seed), detection.Comparison(), DetectionLimits()
+    source, comparison, limits = random.Random(seed), Comparison(), DetectionLimits()
     for _ in range(60):
         canary, stable = [], []
         for view in source.choices([*_VIEWS, ""], [*_SHARES, 0.02 * sum(_SHARES)], k=40):
             canary.append("" if view == lost else view) if source.random() < 0.05 else stable.append(view)
         pods = _count_at_pod(canary), _count_at_pod(stable)
-        comparison = detection.add_interval(
-            comparison, *pods, 2.0, limits, split=TrafficSplit(5, 1, 1), pod_seconds=None
-        )
-        yield from (sign.text for sign in detection.find_signs(comparison, limits))
+        comparison = add_interval(comparison, *pods, 2.0, limits, split=TrafficSplit(5, 1, 1), pod_seconds=None)
+        yield from (sign.text for sign in find_signs(comparison, limits))
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -9,9 +9,8 @@ import statistics
 
 import pytest
 
-from daemon.detection.policy.requests import comparison as detection
 from daemon.detection.policy.requests import requests_check
-from daemon.detection.policy.requests.comparison import Comparison
+from daemon.detection.policy.requests.comparison import Comparison, add_interval, seconds_to_detection
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
 from daemon.model.verdict import VerdictState
 from tests.support.seeds import nightly
@@ -73,7 +72,7 @@ def test_the_estimated_time_is_that_of_simulated_releases(canary_rate: float, sh
     for seed in range(runs):
         release = Release(random.Random(seed), canary_rate, stable_rate, fault=0.05, fault_begins=60.0)
         took.append(seconds_to_finding(release, 160.0)[0] - 60.0)
-    estimate = detection.seconds_to_detection(canary_rate, stable_rate, _LIMITS)
+    estimate = seconds_to_detection(canary_rate, stable_rate, _LIMITS)
     assert 0.75 < estimate / statistics.median(took) < 1.33
 
 
@@ -119,7 +118,7 @@ def test_requests_that_reach_no_pod_are_found_at_the_gateway(
         for second in range(60):
             failed = 25 if second >= 30 else 0
             gateway = GatewayInterval(RequestCounters(50, failed), RequestCounters(450, 0), second, has_lost_pod)
-            comparison = detection.add_interval(comparison, *pods, 1.0, _LIMITS, gateway, pod_seconds=None)
+            comparison = add_interval(comparison, *pods, 1.0, _LIMITS, gateway, pod_seconds=None)
             yield comparison
 
     last_second = find_first(compare())[0] - 1
@@ -130,7 +129,7 @@ def test_slight_slowness_holds_nothing_but_passes_no_check():
     comparisons = [Comparison()]
     for second in range(120):
         pods = [_pod("canary", 50, 0.3, second)], [_pod("stable", 450, 0.02, math.inf)]
-        comparisons.append(detection.add_interval(comparisons[-1], *pods, 1.0, _LIMITS, pod_seconds=None))
+        comparisons.append(add_interval(comparisons[-1], *pods, 1.0, _LIMITS, pod_seconds=None))
     *_, (_, verdict) = judge_each(comparisons)
     assert verdict.state is VerdictState.HEALTHY
     assert "longer than 100 ms" in requests_check.find_doubt(comparisons[-1], _LIMITS)
@@ -141,9 +140,7 @@ def test_calls_whose_outcome_no_counter_shows_pass_no_check(unclear, has_doubt):
     comparison = Comparison()
     for _ in range(30):
         canary, stable = RequestCounters(50, unclear=unclear), RequestCounters(450, unclear=9 * unclear)
-        comparison = detection.add_interval(
-            comparison, (), (), 1.0, _LIMITS, GatewayInterval(canary, stable), pod_seconds=None
-        )
+        comparison = add_interval(comparison, (), (), 1.0, _LIMITS, GatewayInterval(canary, stable), pod_seconds=None)
     assert ("gRPC call" in requests_check.find_doubt(comparison, _LIMITS)) is has_doubt
 
 

@@ -5,8 +5,8 @@ import statistics
 
 import pytest
 
-from daemon.detection.policy.requests import comparison as detection
 from daemon.detection.policy.requests import requests_check
+from daemon.detection.policy.requests.comparison import Comparison, add_interval, seconds_to_detection
 from daemon.model.measurements import GatewayInterval, RequestCounters, TrafficSplit
 from daemon.model.verdict import VerdictState
 from tests.support.seeds import nightly
@@ -105,7 +105,7 @@ def test_a_finding_about_clustered_failures_gives_no_probability():
 
 
 def test_the_estimate_follows_the_sampling_rate():
-    assert detection.seconds_to_detection(50, 450, LIMITS, interval=7.5) >= 30
+    assert seconds_to_detection(50, 450, LIMITS, interval=7.5) >= 30
 
 
 @pytest.mark.parametrize(("model", "seed"), [("retries", 513), ("retries", 1102), ("retries", 10958), ("scanner", 69)])
@@ -122,13 +122,11 @@ def test_a_strike_for_one_endpoint_does_not_count_against_another():
 
 @pytest.mark.parametrize("at_first", [0, 50])
 def test_a_gateway_alone_shows_missing_requests_only_if_it_has_counted_the_canary(at_first):
-    comparisons = [detection.Comparison()]
+    comparisons = [Comparison()]
     for second in range(30):
         gateway = GatewayInterval(RequestCounters(at_first if second < 10 else 0), RequestCounters(450))
         split = TrafficSplit(10, 0, 0)
-        comparisons.append(
-            detection.add_interval(comparisons[-1], (), (), 1.0, LIMITS, gateway, split=split, pod_seconds=None)
-        )
+        comparisons.append(add_interval(comparisons[-1], (), (), 1.0, LIMITS, gateway, split=split, pod_seconds=None))
     *_, (_, verdict) = judge_each(comparisons)
     assert verdict.state is (VerdictState.SUSPECT if at_first else VerdictState.UNKNOWN)
 

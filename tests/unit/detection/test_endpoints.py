@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import Comparison, add_interval
 from daemon.model.measurements import DetectionLimits, EndpointCounters, PodInterval, RequestCounters
 from tests.support.traffic.verdicts import find_first
 
@@ -19,7 +19,7 @@ def _counters(requests, failed, name="/checkout"):
     ("share", "has_labels", "seconds"), [(0.02, False, 20), (0.01, False, 45), (0.05, True, 10), (0.0025, True, 80)]
 )
 def test_few_errors_from_the_first_request_are_no_warm_up(share, has_labels, seconds):
-    source, comparison = random.Random(1), detection.Comparison()
+    source, comparison = random.Random(1), Comparison()
 
     def pod(name, requests, age):
         rare = sum(source.random() < share for _ in range(requests))
@@ -30,7 +30,7 @@ def test_few_errors_from_the_first_request_are_no_warm_up(share, has_labels, sec
     def compare(comparison):
         for age in range(seconds):
             canary, stable = [pod("canary-0", 25, age), pod("canary-1", 25, age)], [pod("stable", 450, age)]
-            comparison = detection.add_interval(comparison, canary, stable, 1.0, _LIMITS, pod_seconds=None)
+            comparison = add_interval(comparison, canary, stable, 1.0, _LIMITS, pod_seconds=None)
             yield comparison
 
     _, evidence = find_first(compare(comparison))

@@ -10,7 +10,7 @@ import pytest
 
 from daemon.detection.clients.envoy_clusters import Lost, LostRequests, Totals
 from daemon.detection.clients.request_counters import read_counters
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import add_interval
 from daemon.model.measurements import NO_COUNTERS, GatewayInterval, PodInterval, TrafficSplit
 from tests.support.traffic.controller import Controller
 from tests.support.traffic.gateway_pages import read_services
@@ -134,7 +134,7 @@ def release(proxy, *, on_canary=None, on_both=None, seconds=0.04, can_cut=True):
                 *(new.since(old) for new, old in zip(counters, before, strict=True))
             )
             split = TrafficSplit(controller.weight, 1, 1)
-            controller.comparison = detection.add_interval(
+            controller.comparison = add_interval(
                 controller.comparison, canary, stable, _INTERVAL, controller.limits, sent, split=split, pod_seconds=None
             )
             controller.advance(now)

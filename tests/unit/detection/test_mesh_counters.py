@@ -11,7 +11,7 @@ import pytest
 from daemon.detection.clients.pod_client import read_pod
 from daemon.detection.clients.pod_metrics import PodMetricsClient
 from daemon.detection.clients.request_counters import read_counters
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import Comparison, add_interval
 from daemon.detection.sampling import application_reader
 from daemon.detection.sampling.gateway_reader import GatewayIntervals, GatewayReader, find_namesake
 from daemon.detection.sampling.request_readers import PodReader
@@ -131,10 +131,10 @@ def test_only_weighted_routes_of_the_mesh_bind_every_caller():
 
 @pytest.mark.parametrize(("is_binding", "bypassed", "seconds"), [(True, 0, 18), (False, 0, None), (True, 20, None)])
 def test_silence_fails_a_canary_if_no_caller_can_avoid_its_weight(is_binding, bypassed, seconds):
-    comparisons, limits, split = [detection.Comparison()], DetectionLimits(), TrafficSplit(20, 1, 1, is_binding)
+    comparisons, limits, split = [Comparison()], DetectionLimits(), TrafficSplit(20, 1, 1, is_binding)
     pods = [PodInterval("new", RequestCounters())], [PodInterval("old", RequestCounters(20, bypassed=bypassed))]
     for _ in range(100):
-        comparisons.append(detection.add_interval(comparisons[-1], *pods, 1.0, limits, split=split, pod_seconds=None))
+        comparisons.append(add_interval(comparisons[-1], *pods, 1.0, limits, split=split, pod_seconds=None))
     assert find_first(comparisons, weight=20)[0] == (seconds or math.inf)
 
 

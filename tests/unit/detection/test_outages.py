@@ -6,7 +6,7 @@ import math
 
 import pytest
 
-from daemon.detection.policy import release as _release
+from daemon.detection.policy.release import ReleaseState, follow_traffic
 from daemon.detection.policy.whole_service.analysis import Circumstances, advance
 from daemon.detection.policy.whole_service.outage import begin
 from daemon.detection.policy.whole_service.trouble import Trouble
@@ -421,9 +421,9 @@ def test_a_new_leader_keeps_the_wait_for_more_requests(leader_changes):
 
 
 def test_harm_that_is_found_several_weights_later_still_follows_the_first_one():
-    state = _release.ReleaseState()
+    state = ReleaseState()
     for seconds, weight in ((0, 20), (40, 25), (45, 33), (50, 40), (64, 50)):
-        state = _release.follow_traffic(state, weight, samples.after(seconds), seconds, has_traffic=True)
+        state = follow_traffic(state, weight, samples.after(seconds), seconds, has_traffic=True)
     trouble = Trouble("", Harm.FAILED, Symptom(), samples.after(2), samples.after(70), share=0.03, excess=40)
     assert begin(trouble, state.memory, samples.after(70)).follows_weight
 

@@ -7,7 +7,7 @@ import pytest
 
 from daemon.detection.policy import probation
 from daemon.detection.policy.pods.states import PodHistory
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests import comparison
 from daemon.detection.policy.requests.comparison import Comparison
 from daemon.detection.policy.requests.harm import Sign
 from daemon.detection.policy.requests.harm_run import Level
@@ -28,7 +28,7 @@ STRUCK = CanaryVerdict(VerdictState.SUSPECT, "403", is_struck=True, strikes=(Str
 
 def show(monkeypatch, sign):
     """Sources whose requests show this sign."""
-    monkeypatch.setattr(detection, "find_signs", lambda *_: [sign])
+    monkeypatch.setattr(comparison, "find_signs", lambda *_: [sign])
     return Sources(PodHistory(), Comparison())
 
 

@@ -4,8 +4,8 @@ import random
 
 import pytest
 
-from daemon.detection.policy.requests import comparison as detection
 from daemon.detection.policy.requests import silent_canary
+from daemon.detection.policy.requests.comparison import add_interval
 from daemon.detection.policy.requests.silence import Silence
 from daemon.model.measurements import GatewayInterval, PodInterval, RequestCounters, TrafficSplit
 from tests.support.traffic.controller import Controller
@@ -20,7 +20,7 @@ def _release(rate, *, is_lost, by_gateway, step=60, applies_weight=False):
         if by_gateway:
             pods, gateway = ([], []), GatewayInterval(RequestCounters(), answered, applies_weight=applies_weight)
         split = TrafficSplit(controller.weight, 1, 1)
-        controller.comparison = detection.add_interval(
+        controller.comparison = add_interval(
             controller.comparison, *pods, 2, controller.limits, gateway, split=split, pod_seconds=None
         )
         controller.advance(2 * (len(verdicts) + 1))
@@ -76,7 +76,7 @@ def _release_in_mesh(rate, weights, seed, *, is_lost, can_cut=True, growth=0.0):
         lost += missing
         pods = [PodInterval("new", RequestCounters())], [PodInterval("old", RequestCounters(sent - missing))]
         split = TrafficSplit(controller.weight, 1, 1, is_binding=True, has_detour=True)
-        controller.comparison = detection.add_interval(
+        controller.comparison = add_interval(
             controller.comparison, *pods, 1, controller.limits, split=split, pod_seconds=None
         )
         controller.advance(second)

@@ -4,7 +4,7 @@ import dataclasses
 
 import pytest
 
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import Comparison, add_interval
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters, TrafficSplit
 
 WEIGHTS, STEP_SECONDS = (10, 20, 50, 80), 30
@@ -16,7 +16,7 @@ def weight_at(second):
 
 def count_failures(rate, *, broken=0.0, direct=0.0, lag=0, stream=0, limits=None, applies_weight=True, routed=None):
     """The gateway follows the weight ``lag`` seconds late, and counts a request ``stream`` seconds after the pods."""
-    comparison = detection.Comparison()
+    comparison = Comparison()
 
     def share(second):
         if second < 0:
@@ -27,7 +27,7 @@ def count_failures(rate, *, broken=0.0, direct=0.0, lag=0, stream=0, limits=None
         begun, ended = share(second), share(second - stream)
         sent = (rate * ended * (1 - broken), rate * (1 - ended))
         counters = (RequestCounters(count, duration=count * (stream or 0.04)) for count in sent)
-        comparison = detection.add_interval(
+        comparison = add_interval(
             comparison,
             [PodInterval("canary", RequestCounters(rate * begun + direct))],
             [PodInterval("stable", RequestCounters(rate * (1 - begun)))],
@@ -82,12 +82,10 @@ def test_nothing_counts_unless_the_share_is_certain():
 def test_the_answers_after_a_stall_are_not_lost_if_the_pods_report_them_first(stale_reads):
     usual, stalled = (5, 5, 20), (0, 0, 20)
     flushed = [(55, 0, 20), *[(5, 0, 0)] * stale_reads, (5, 60 + 5 * stale_reads, 20 + 20 * stale_reads)]
-    comparison = detection.Comparison()
+    comparison = Comparison()
     for served, sent, stable in [*[usual] * 20, *[stalled] * 10, *flushed, usual]:
         pods = ([PodInterval("pod", RequestCounters(count))] for count in (served, 20))
         gateway = GatewayInterval(RequestCounters(sent), RequestCounters(stable), applies_weight=True)
         split = TrafficSplit(20, 1, 1)
-        comparison = detection.add_interval(
-            comparison, *pods, 1.0, DetectionLimits(), gateway, split=split, pod_seconds=None
-        )
+        comparison = add_interval(comparison, *pods, 1.0, DetectionLimits(), gateway, split=split, pod_seconds=None)
     assert comparison.gateway_harms.total.canary.failed == 0

@@ -9,9 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.kubernetes.flagger import canary as flagger
-from daemon.kubernetes.flagger.canary import read_canary
-from daemon.model import annotations as model_annotations
+from daemon.kubernetes.flagger.canary import compute_checksum, read_canary
+from daemon.model.annotations import MAX_TEXT_LENGTH
 from daemon.model.canary import Canary
 from daemon.model.decision import Reason
 from daemon.model.gate import PromotionPolicy
@@ -172,7 +171,7 @@ def test_values_that_pause_a_canary(value: str, paused: bool) -> None:
 
 def test_texts_of_people_are_truncated() -> None:
     read = canary(paused="true", paused_by="a" * 5000, paused_reason="b" * 5000)
-    assert len(read.paused_by) == len(read.paused_reason) == model_annotations.MAX_TEXT_LENGTH
+    assert len(read.paused_by) == len(read.paused_reason) == MAX_TEXT_LENGTH
 
 
 def test_the_profile() -> None:
@@ -246,13 +245,13 @@ def test_only_webhooks_of_pullback_count_and_the_default_type_is_rollout() -> No
     ],
 )
 def test_the_checksum_is_computed_from_the_status(status: dict[str, Any], expected: str) -> None:
-    assert flagger.compute_checksum(status) == expected
+    assert compute_checksum(status) == expected
 
 
 def test_the_checksum_depends_on_the_configs_but_not_on_their_order() -> None:
     configs = {"configmap/b": "1", "configmap/a": "2"}
     found = [
-        flagger.compute_checksum({"lastAppliedSpec": "694ccd665d", "trackedConfigs": one})
+        compute_checksum({"lastAppliedSpec": "694ccd665d", "trackedConfigs": one})
         for one in (configs, dict(reversed(configs.items())), {**configs, "configmap/b": "3"}, {}, None)
     ]
     assert found[0] == found[1]

@@ -6,41 +6,63 @@ import json
 import pytest
 
 from daemon.kubernetes.records import verdict_fields
-from daemon.model import release_memory as stored
+from daemon.model import release_memory
 from daemon.model.measurements import Harm
 from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
 from tests.support.builders import samples
 
 AT = samples.after(0)
-SERVED = stored.Served(
-    "/cart", 9, 8, 7, 6, 5, 4, (stored.StatusCount("503", Harm.FAILED, 3),), (stored.Bucket(None, 9),)
+SERVED = release_memory.Served(
+    "/cart", 9, 8, 7, 6, 5, 4, (release_memory.StatusCount("503", Harm.FAILED, 3),), (release_memory.Bucket(None, 9),)
 )
-SYMPTOM = stored.Symptom(stored.Source.GATEWAYS, "/cart", 0.5, 0.01, 0.2, is_undivided=True, usual_rate=0.25)
-LOAD = stored.Load(stored.Source.GATEWAYS, 37.5, -12)
-OUTAGE = stored.Outage(
-    stored.OutagePhase.CUT, "500", SYMPTOM, AT, AT, AT, 20, True, 7, -7, 60, True, True, LOAD, has_lost_pods=True
+SYMPTOM = release_memory.Symptom(
+    release_memory.Source.GATEWAYS, "/cart", 0.5, 0.01, 0.2, is_undivided=True, usual_rate=0.25
 )
-MEMORY = stored.ReleaseMemory(
+LOAD = release_memory.Load(release_memory.Source.GATEWAYS, 37.5, -12)
+OUTAGE = release_memory.Outage(
+    release_memory.OutagePhase.CUT,
+    "500",
+    SYMPTOM,
+    AT,
+    AT,
+    AT,
+    20,
+    True,
+    7,
+    -7,
+    60,
+    True,
+    True,
+    LOAD,
+    has_lost_pods=True,
+)
+MEMORY = release_memory.ReleaseMemory(
     release="rev2",
     is_fix=True,
     weight=20,
     has_traffic=True,
     raised_at=(AT,),
     has_answered=True,
-    sums=stored.Sums(4, 3, 2, 1),
+    sums=release_memory.Sums(4, 3, 2, 1),
     untested=("/cart",),
     has_hung=True,
-    baselines=(stored.StoredBaseline(stored.Source.GATEWAYS, 25, (SERVED,), (SERVED,), is_broken=True),),
+    baselines=(
+        release_memory.StoredBaseline(release_memory.Source.GATEWAYS, 25, (SERVED,), (SERVED,), is_broken=True),
+    ),
     outage=OUTAGE,
-    recoveries=(stored.Recovery(AT, 20, True, True),),
+    recoveries=(release_memory.Recovery(AT, 20, True, True),),
     bake_ends_at=AT,
     pods_since=AT,
-    neighbor=stored.NeighborOutage("front", OUTAGE, ("podinfo",), is_over=True),
+    neighbor=release_memory.NeighborOutage("front", OUTAGE, ("podinfo",), is_over=True),
     silence="no answer",
     recovered_at=AT,
     trouble="9 of 30 requests failed",
-    sight=stored.CanarySight(
-        (stored.SourceSight(stored.Source.GATEWAYS, "403", True), stored.SourceSight()), 0, AT, 7.5, True
+    sight=release_memory.CanarySight(
+        (release_memory.SourceSight(release_memory.Source.GATEWAYS, "403", True), release_memory.SourceSight()),
+        0,
+        AT,
+        7.5,
+        True,
     ),
 )
 VERDICT = CanaryVerdict(VerdictState.SUSPECT, "500", is_struck=True, strikes=(Strike(AT, "500", 20),), memory=MEMORY)

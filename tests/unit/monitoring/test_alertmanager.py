@@ -11,7 +11,7 @@ import pytest
 from aiohttp import test_utils, web
 
 from daemon.model.alert import Alert, AlertGroup
-from daemon.monitoring.alertmanager import alerts as alertmanager
+from daemon.monitoring.alertmanager.alerts import AlertmanagerAlerts
 from daemon.util import errors
 
 
@@ -41,7 +41,7 @@ async def poll_server(
     application = web.Application()
     application.router.add_get("/api/v2/alerts", answer)
     async with test_utils.TestServer(application) as server, aiohttp.ClientSession() as session:
-        return await alertmanager.AlertmanagerAlerts(
+        return await AlertmanagerAlerts(
             session, urls=[str(server.make_url(""))], receiver="", is_selected=is_selected,
             bearer_token_file=None, username="", password_file=None, timeout=timeout,ca_file=None, headers={},
         ).read_firing_alerts()  # fmt: skip

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql import syntax
 from daemon.monitoring.promql.syntax import Selector
 from daemon.monitoring.promql.templates import fill, quote
 from daemon.util.parsing.patterns import Pattern
@@ -52,6 +52,6 @@ def test_a_value_in_a_pattern_matches_itself_only(value: str) -> None:
 
 
 def test_a_name_cannot_add_a_selector() -> None:
-    parsed = promql_syntax.parse(fill('up{a="$name"}', NAMES))
+    parsed = syntax.parse(fill('up{a="$name"}', NAMES))
     assert isinstance(parsed, Selector)
     assert [one.value for one in parsed.matchers] == [NAMES["name"]]

@@ -12,7 +12,7 @@ from daemon.cluster.policy.revisions import is_known_good
 from daemon.model.canary import Canary, CanaryPhase, Controller, Revert, SkippedAnalysis, Workload
 from daemon.model.revision import CanaryRevision, Milestones, PodTemplate, RevertState, RevisionPhase
 from daemon.model.steps import Wait
-from daemon.revert import policy as revert_plan
+from daemon.revert import policy
 from daemon.traffic.controllers.revert_steps import (
     Failed,
     Finished,
@@ -110,7 +110,7 @@ STEPS: dict[str, tuple[RevertState, type[RevertStep]]] = {
 @pytest.mark.parametrize("case", STEPS)
 def test_steps(case: str) -> None:
     revert_state, step = STEPS[case]
-    assert type(revert_plan.plan_revert(revert_state)) is step
+    assert type(policy.plan_revert(revert_state)) is step
 
 
 DUE: dict[str, tuple[Canary, Workload | None, float, bool]] = {
@@ -142,7 +142,7 @@ DUE: dict[str, tuple[Canary, Workload | None, float, bool]] = {
 def test_when_the_analysis_is_restored(case: str) -> None:
     canary, present, seconds, expected = DUE[case]
     now = samples.after(0) + datetime.timedelta(seconds=seconds)
-    assert revert_plan.is_restore_due(canary, present, now, is_rolled_back=False) is expected
+    assert policy.is_restore_due(canary, present, now, is_rolled_back=False) is expected
 
 
 def test_a_version_is_known_good_after_a_recorded_promotion() -> None:
@@ -167,10 +167,10 @@ def test_a_version_is_known_good_after_a_recorded_promotion() -> None:
 def test_when_the_primary_gets_the_version_without_flagger(interval, phase, pending, seconds, has_stalled):
     found = state(phase, "bad", "bad", skips=True, pending_rollout=pending)
     found = dataclasses.replace(found, canary=dataclasses.replace(found.canary, analysis_interval=interval))
-    assert revert_plan.has_stalled(found, samples.after(seconds)) is has_stalled
+    assert policy.has_stalled(found, samples.after(seconds)) is has_stalled
 
 
 def test_a_primary_without_replicas_is_not_reported_as_reverted():
-    step = revert_plan.plan_revert(state(SUCCEEDED, "good", "good", stable=workload(1, replicas=0)))
+    step = policy.plan_revert(state(SUCCEEDED, "good", "good", stable=workload(1, replicas=0)))
     assert isinstance(step, Failed)
     assert "podinfo-primary has 0 replicas" in step.detail

@@ -10,7 +10,7 @@ from typing import Any, cast
 
 import pytest
 
-from daemon.follow_ups.gitops import policy as gitops_follow_up
+from daemon.follow_ups.gitops import policy
 from daemon.model import annotations as model_annotations
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension
 from daemon.model.notice import DeliveryState, Notice, NoticeAction
@@ -74,7 +74,7 @@ def rejected_notices(size: int) -> None:
 def ended_holders(size: int) -> None:
     owner = GitOpsOwner(FollowUpKind.KUSTOMIZATION, "shop", "podinfo")
     state = GitOpsState(owner, "7", False, "", "spec.suspend", "", True, Suspension("null", names(size)))
-    assert gitops_follow_up.plan_resumption(state, names(size)) == gitops_follow_up.Resume("null")
+    assert policy.plan_resumption(state, names(size)) == policy.Resume("null")
 
 
 SIZES: dict[Callable[[int], None], int] = {

@@ -13,9 +13,7 @@ from typing import Any, NamedTuple
 
 from daemon.model.alert import AlertAction, LabelNames, PolicyRule, find_rule
 from daemon.model.canary import Canary
-from daemon.monitoring.promql import query_limit
-from daemon.monitoring.promql import syntax as promql_syntax
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql import query_limit, syntax, templates
 from daemon.monitoring.promql.syntax import Aggregation, Binary, Call, Expression, LabelMatcher, Selector, Subquery
 from daemon.monitoring.request_metrics import (
     blind_spots,
@@ -93,8 +91,8 @@ def read_rules(data: Mapping[str, Any], policy: tuple[PolicyRule, ...]) -> Loade
 @functools.lru_cache(maxsize=2048)
 def _parse(query: str) -> Expression | None:
     try:
-        return promql_syntax.parse(query)
-    except promql_syntax.PromqlError:
+        return syntax.parse(query)
+    except syntax.PromqlError:
         return None
 
 
@@ -159,17 +157,19 @@ class RuleExamination:
         for number, ((operand, window, is_of_revision), labels) in enumerate(self._operands.items()):
             if isinstance(operand, Selector):
                 matchers = (
-                    f'{promql.name_label(one.label)}{one.operator}"{promql.quote(one.value)}"'
+                    f'{templates.name_label(one.label)}{one.operator}"{templates.quote(one.value)}"'
                     for one in operand.matchers
                 )
-                series = promql.select(operand.metric, ", ".join(matchers))
+                series = templates.select(operand.metric, ", ".join(matchers))
             else:
                 places = self._places(is_of_revision=is_of_revision, has_dots=description.DOTTED_POD.label in labels)
-                series = " or ".join(f"count_over_time({promql.select(operand, one)}[{window:.0f}s])" for one in places)
+                series = " or ".join(
+                    f"count_over_time({templates.select(operand, one)}[{window:.0f}s])" for one in places
+                )
                 if series and operand not in _OF_PROXIES and operand.endswith(("_total", "_count")):
                     series = f"({series}) unless on () {blind_spots.select_jumping(self._canary, operand)}"
             if series:
-                by = ", ".join(map(promql.name_label, sorted(labels)))
+                by = ", ".join(map(templates.name_label, sorted(labels)))
                 parts.append(f'label_replace(max by ({by}) ({series}), "{_OPERAND}", "{number}", "", "")')
         return query_limit.join_within_limit(parts)
 

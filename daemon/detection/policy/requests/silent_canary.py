@@ -6,8 +6,7 @@ service, and a rollback would be wrong for the second. Neither loses a request a
 
 import dataclasses
 
-from daemon.detection.policy.requests import comparison as detection
-from daemon.detection.policy.requests.comparison import Comparison
+from daemon.detection.policy.requests.comparison import Comparison, describe_lasting_silence
 from daemon.detection.policy.rules import RuleName
 from daemon.model.verdict import CanaryVerdict, VerdictState
 
@@ -17,7 +16,7 @@ def apply(verdict: CanaryVerdict, requests: Comparison, *, is_resumed: bool) -> 
     if not verdict.strikes:
         return verdict
     memory = verdict.memory
-    silence = memory.silence or (detection.describe_lasting_silence(requests) if memory.weight else "")
+    silence = memory.silence or (describe_lasting_silence(requests) if memory.weight else "")
     answers = bool(memory.weight and requests.total.canary) and not requests.silence.is_undecidable
     if is_resumed or answers or verdict.state is VerdictState.FAILING:
         silence = ""

@@ -13,8 +13,7 @@ import pydantic
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import protocols
-from daemon.settings import fields as options
-from daemon.settings.fields import SelectorOptions, parse_seconds
+from daemon.settings.fields import SelectorOptions, import_kinds, parse_entries, parse_seconds
 from daemon.util import system
 
 SETTING = "notices.channels"
@@ -49,19 +48,19 @@ class NotifierKind(Protocol):
 
 def find_kinds() -> dict[str, NotifierKind]:
     """All kinds of notifiers, by name."""
-    return options.import_kinds(__name__, __path__)
+    return import_kinds(__name__, __path__)
 
 
 def validate(channels: Mapping[str, Mapping[str, Any]]) -> None:
     """Raises ConfigurationError with all invalid fields. Also reads the files with secrets."""
-    options.parse_entries(channels, find_kinds(), SETTING)
+    parse_entries(channels, find_kinds(), SETTING)
 
 
 def build(
     channels: Mapping[str, Mapping[str, Any]], dependencies: NotifierDependencies
 ) -> dict[str, protocols.Notifier]:
     """Builds a notifier for each configured channel, by name. Raises ConfigurationError like ``validate``."""
-    entries = options.parse_entries(channels, find_kinds(), SETTING)
+    entries = parse_entries(channels, find_kinds(), SETTING)
     return {name: kind.build(parsed, dependencies) for name, (kind, parsed) in entries.items()}
 
 

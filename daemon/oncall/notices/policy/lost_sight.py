@@ -14,7 +14,7 @@ from daemon.model.notice import NoticeAction, RollbackState
 from daemon.model.release_memory import LOST_SIGHT_PAGE_TIME
 from daemon.model.revision import CanaryRevision
 from daemon.model.verdict import CanaryVerdict
-from daemon.oncall.accounts import sight as accounts
+from daemon.oncall.accounts import sight
 from daemon.oncall.notices.policy import due as _due
 from daemon.oncall.notices.policy import incidents
 from daemon.oncall.notices.policy.due import DueNotice, ReleaseFacts
@@ -30,9 +30,9 @@ _RETURN_SECONDS = 90.0
 def find_messages(facts: ReleaseFacts) -> Iterator[DueNotice]:
     for record, verdict in _find_running(facts.canary, facts.revisions):
         if facts.canary.is_held_for_sight and verdict.memory.sight.is_lasting:
-            account = accounts.describe_loss(verdict, facts.canary)
+            account = sight.describe_loss(verdict, facts.canary)
             yield DueNotice(record, _due.warn(facts, record, "lost-sight", account, state=RollbackState.IN_PROGRESS))
-        elif weaker := accounts.describe_replacement(verdict.memory.sight, facts.canary.ref):
+        elif weaker := sight.describe_replacement(verdict.memory.sight, facts.canary.ref):
             notice = _due.warn(facts, record, "weaker-source", weaker, state=RollbackState.IN_PROGRESS)
             was_lost = f"lost-sight-{record.attempt}" in facts.delivery(record).delivered
             yield DueNotice(record, notice, _RETURN_SECONDS if was_lost else _REPLACEMENT_SECONDS)
@@ -57,7 +57,7 @@ def _find_new_page(facts: ReleaseFacts) -> Iterator[DueNotice]:
         if verdict.memory.sight.is_overdue and (untold := _list_untold(facts)):
             (second, first), *others = untold
             if first == canary.ref:
-                account = accounts.describe_loss(verdict, canary, [ref for _, ref in others])
+                account = sight.describe_loss(verdict, canary, [ref for _, ref in others])
                 yield DueNotice(record, _due.page(facts, record, f"{_PAGE}{second}", account))
 
 

@@ -23,8 +23,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckState, ImageDigest
 from daemon.monitoring.access import ANONYMOUS, Access
 from daemon.release.gates.checks.known_metrics import KnownMetrics
-from daemon.settings import fields as daemon_options
-from daemon.settings.fields import KindOptions, parse_seconds
+from daemon.settings.fields import KindOptions, import_kinds, parse_entries, parse_seconds, raise_problems
 from daemon.util import errors, system
 from daemon.util.http import http_responses
 from daemon.util.parsing import text
@@ -89,24 +88,24 @@ class CheckKind(Protocol):
 
 def find_kinds() -> dict[str, CheckKind]:
     """All kinds of checks, by name."""
-    return daemon_options.import_kinds(__name__, __path__)
+    return import_kinds(__name__, __path__)
 
 
 def validate(configured: Mapping[str, Mapping[str, Any]]) -> None:
     """Raises ConfigurationError with all invalid fields. Also tests that files and programs exist."""
-    daemon_options.parse_entries(configured, find_kinds(), SETTING)
+    parse_entries(configured, find_kinds(), SETTING)
 
 
 def build(configured: Mapping[str, Mapping[str, Any]], dependencies: CheckDependencies) -> dict[str, protocols.Check]:
     """Builds all configured checks, by name. Raises ConfigurationError like ``validate``."""
     checks: dict[str, protocols.Check] = {}
     problems: list[str] = []
-    for name, (kind, options) in daemon_options.parse_entries(configured, find_kinds(), SETTING).items():
+    for name, (kind, options) in parse_entries(configured, find_kinds(), SETTING).items():
         try:
             checks[name] = kind.build(name, options, dependencies)
         except errors.ConfigurationError as error:
             problems.append(f"{SETTING}.{name}.{error}")
-    daemon_options.raise_problems(problems)
+    raise_problems(problems)
     return checks
 
 

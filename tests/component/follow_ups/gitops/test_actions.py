@@ -9,7 +9,7 @@ import pytest
 
 from daemon import settings
 from daemon.cli.commands import dashboard
-from daemon.revert import suspension as revert_suspension
+from daemon.revert import suspension
 from tests.support.builders import objects as builders
 from tests.support.cluster import argo_rollout_setup, discovered_canary, gitops_setup, revert_setup, stage_driver_setup
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
@@ -150,7 +150,7 @@ async def test_a_revert_succeeds_once_git_has_its_version(cluster, setup, comman
 
 
 async def test_a_revert_suspends_the_application_until_git_agrees(cluster, setup, tmp_path, command, monkeypatch):
-    monkeypatch.setattr(revert_suspension, "_CHECK_SECONDS", 0.05)
+    monkeypatch.setattr(suspension, "_CHECK_SECONDS", 0.05)
     await deploy(setup, 0)
     async with kubelet(cluster, setup), running(cluster, tmp_path, follow_ups=follow_ups(setup, "suspend")):
         await sync_stable(setup, "v4")

@@ -15,7 +15,7 @@ from typing import Any
 import aiohttp
 import pytest
 
-from daemon.follow_ups.gitops import task as gitops_task
+from daemon.follow_ups.gitops import task
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.builders.objects import Json
 from tests.support.cluster import discovered_canary, gitops_setup
@@ -236,7 +236,7 @@ async def test_an_owner_that_does_not_list_the_route_is_not_suspended(
 async def test_an_owner_that_a_user_resumes_is_not_suspended_again(
     cluster: Cluster, setup: CanarySetup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(gitops_task, "_CHECK_SECONDS", 0.2)
+    monkeypatch.setattr(task, "_CHECK_SECONDS", 0.2)
     await gitops_setup.create_release(setup, KUSTOMIZATION)
     async with running(cluster, tmp_path, follow_ups=suspend(setup)) as daemon:
         await gitops_setup.roll_back(daemon, setup)
@@ -372,7 +372,7 @@ async def test_a_helm_release_without_drift_detection_is_not_suspended(cluster, 
 async def test_the_parent_that_resumes_an_application_is_named_with_its_ignore_rule(
     cluster, setup, tmp_path, monkeypatch
 ):
-    monkeypatch.setattr(gitops_task, "_CHECK_SECONDS", 0.1)
+    monkeypatch.setattr(task, "_CHECK_SECONDS", 0.1)
     child = APPLICATION.owner(setup.namespace)
     tracking_id = f"root:argoproj.io/Application:{setup.namespace}/{OWNER}"
     child["metadata"]["annotations"] = {"argocd.argoproj.io/tracking-id": tracking_id}

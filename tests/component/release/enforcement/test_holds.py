@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from daemon.detection.policy.pods import states as pods
+from daemon.detection.policy.pods import states
 from daemon.model import protection
 from daemon.model.alert import BOUNDED_ANNOTATION
 from daemon.model.annotations import PROTECTION
@@ -211,7 +211,7 @@ async def test_every_rule_leaves_a_canary_without_pods_and_returns_with_them(clu
 
 
 async def test_pods_that_stay_unready_fail_a_release_that_is_at_zero_already(cluster, setup, tmp_path, monkeypatch):
-    monkeypatch.setattr(pods, "_UNREADY_SECONDS", 1.0)
+    monkeypatch.setattr(states, "_UNREADY_SECONDS", 1.0)
     async with without_controller(cluster, setup, tmp_path) as (daemon, _):
         await setup.merge(PODS, "canary/status", {"status": {"conditions": [{"type": "Ready", "status": "False"}]}})
         await set_ready(setup, f"{NAME}-canary", 0)

@@ -7,7 +7,7 @@ import datetime
 import pytest
 
 from daemon.cluster.policy.revisions import MIN_RUN_INTERVAL
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.oncall.notices.policy import revision_notices
 from tests.support.builders import objects as builders
 from tests.support.cluster.canary_setup import ROUTES
@@ -15,7 +15,7 @@ from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.daemon_with_flagger import weight_increases
 from tests.support.cluster.staged_release_setup import run_staged_release
 
-RECOMMENDED = [hook["type"] for hook in flagger.build_webhooks("http://pullback", "shop", "password")]
+RECOMMENDED = [hook["type"] for hook in build_webhooks("http://pullback", "shop", "password")]
 PREVIEW = {"hosts": ["preview.example"], "http": [{"route": [{"destination": {"host": "podinfo-canary"}}]}]}
 each_gate = pytest.mark.parametrize("gate", ["confirm_rollout", "pre_rollout"])
 

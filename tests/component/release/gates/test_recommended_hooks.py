@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import build_webhooks
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CanarySetup
 from tests.support.cluster.daemon_runner import eventually
@@ -21,7 +21,7 @@ from tests.support.cluster.daemon_with_flagger import (
 )
 from tests.support.cluster.staged_release_setup import run_staged_release
 
-RECOMMENDED = [hook["type"] for hook in flagger.build_webhooks("http://pullback", "shop", "password")]
+RECOMMENDED = [hook["type"] for hook in build_webhooks("http://pullback", "shop", "password")]
 OUTAGE = 8
 """The number of analysis intervals without Pullback. It is above the threshold of 5."""
 

@@ -12,7 +12,7 @@ from typing import Any
 import aiohttp
 import pytest
 
-from daemon.release.stage_driver import policy as stage_plan
+from daemon.release.stage_driver import policy
 from daemon.sandbox.kubelet import FakeKubelet
 from daemon.sandbox.mesh.control_plane import HTTP_ROUTE, VIRTUAL_SERVICE, Mesh
 from tests.support.builders import objects as builders
@@ -32,7 +32,7 @@ STAGES = (0, 5, 25, 50)
 
 @pytest.fixture(autouse=True)
 def without_propagation_delay(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(stage_plan, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.5))
+    monkeypatch.setattr(policy, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.5))
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ import aiohttp
 import pytest
 
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
-from daemon.release.stage_driver import policy as stage_plan
+from daemon.release.stage_driver import policy
 from daemon.util import errors
 from tests.support.builders import objects as builders
 from tests.support.cluster import discovered_canary
@@ -33,7 +33,7 @@ AFTER_FINISH = {"x-canary": {"stable": 100}, "ordinary": {"stable": 100, "canary
 
 @pytest.fixture(autouse=True)
 def without_propagation_delay(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(stage_plan, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.5))
+    monkeypatch.setattr(policy, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.5))
 
 
 def printed_command(text: str, command: str) -> list[str]:
@@ -126,7 +126,7 @@ async def _has_released_its_fields(setup):
 
 async def test_the_canary_keeps_its_pods_while_a_late_watch_hides_a_route_to_it(emulator, tmp_path, monkeypatch):
     """A deployment writes the routes again during the propagation delay."""
-    monkeypatch.setattr(stage_plan, "PROPAGATION_DELAY", datetime.timedelta(seconds=5))
+    monkeypatch.setattr(policy, "PROPAGATION_DELAY", datetime.timedelta(seconds=5))
     cluster = Cluster(emulator.kubeconfig(tmp_path / "kubeconfig"), emulator.url, emulator)
     async with aiohttp.ClientSession(emulator.url) as http:
         setup = CanarySetup(http, TEST_NAMESPACE)

@@ -7,7 +7,7 @@ import pytest
 
 from daemon.cli import route_check
 from daemon.oncall.notices.policy import release_warnings
-from daemon.release.stage_driver import policy as stage_plan
+from daemon.release.stage_driver import policy
 from tests.support.builders import objects as builders
 from tests.support.cluster import discovered_canary, documented_release
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
@@ -23,7 +23,7 @@ SCALED_OBJECTS = "/apis/keda.sh/v1alpha1/namespaces/{}/scaledobjects"
 
 @pytest.fixture(autouse=True)
 def without_propagation_delay(monkeypatch):
-    monkeypatch.setattr(stage_plan, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.2))
+    monkeypatch.setattr(policy, "PROPAGATION_DELAY", datetime.timedelta(seconds=0.2))
 
 
 async def set_subsets(setup, **versions):

@@ -11,7 +11,7 @@ from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
 from daemon.app.rollbacks import build_alert_query
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.monitoring.access import ANONYMOUS
 from daemon.monitoring.alertmanager.alerts import AlertmanagerAlerts
 from daemon.settings import Settings, parse
@@ -27,7 +27,7 @@ __all__ = ["certificate", "pullback"]
 
 CONFIG_MAPS = "/api/v1/namespaces/{}/configmaps"
 FOREIGN = {"name": "manual", "type": "rollback", "url": "http://flagger-loadtester.test/rollback"}
-GATES = flagger.build_webhooks("http://pullback.pullback", "shop", "old")
+GATES = build_webhooks("http://pullback.pullback", "shop", "old")
 
 
 def service(place, port, target=None, **spec):
@@ -103,7 +103,7 @@ def test_existing_webhooks_stay_and_get_the_current_password():
     own = ["pullback-rollback", "pullback-confirm-traffic-increase", "pullback-confirm-promotion"]
     assert [one["name"] for one in add([FOREIGN])] == ["manual", *own]
     assert add(add([FOREIGN])) == add([FOREIGN])
-    assert add(GATES) == flagger.build_webhooks("http://pullback.pullback", "shop", "new")
+    assert add(GATES) == build_webhooks("http://pullback.pullback", "shop", "new")
 
 
 def test_values_of_the_chart_replace_discovered_settings():

@@ -8,7 +8,7 @@ import re2
 from daemon.cluster.correlation.alert_expression import correlate_alert
 from daemon.model.alert import DefaultMode
 from daemon.model.canary import CanaryRef
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql import syntax
 from daemon.monitoring.promql.syntax import LabelMatcher, PromqlError
 from daemon.util.parsing import matchers
 from tests.support.builders.identities import CART, identity, index, outcome
@@ -18,7 +18,7 @@ from tests.support.simulation.cpu_time import is_linear
 @pytest.fixture
 def compiled(monkeypatch):
     """The patterns that RE2 compiles. The PromQL parser must get none, because it compiles them without a limit."""
-    patterns, compile_pattern, parse = [], re2.compile, promql_syntax.parser.parse
+    patterns, compile_pattern, parse = [], re2.compile, syntax.parser.parse
 
     def record(text, options):
         assert options.max_mem <= 128 * 1024
@@ -30,7 +30,7 @@ def compiled(monkeypatch):
         return parse(text)
 
     monkeypatch.setattr(re2, "compile", record)
-    monkeypatch.setattr(promql_syntax.parser, "parse", parse_without_patterns)
+    monkeypatch.setattr(syntax.parser, "parse", parse_without_patterns)
     return patterns
 
 
@@ -82,13 +82,13 @@ def test_a_pattern_is_compiled_once_for_all_canaries(compiled):
     ],
 )
 def test_the_parser_returns_patterns_as_they_are_written(text, expected):
-    assert list(promql_syntax.parse(text).matchers) == expected
+    assert list(syntax.parse(text).matchers) == expected
 
 
 @pytest.mark.parametrize("text", ['a{b=~"("}', "a{b=~c}", 'a{b=~"c}', '{b=~".*"}', 'a =~ "b"'])
 def test_invalid_matchers_stay_errors(text):
     with pytest.raises(PromqlError):
-        promql_syntax.parse(text)
+        syntax.parse(text)
 
 
 def test_a_costly_pattern_of_an_alertmanager_route_is_refused():
@@ -97,7 +97,7 @@ def test_a_costly_pattern_of_an_alertmanager_route_is_refused():
     assert matchers.parse_matchers(r'a=~"\pL{20}"')[0].matches({"a": "é" * 20})
 
 
-@pytest.mark.parametrize("parse", [matchers.parse_matchers, matchers.parse_route_matchers, promql_syntax.parse])
+@pytest.mark.parametrize("parse", [matchers.parse_matchers, matchers.parse_route_matchers, syntax.parse])
 def test_a_quote_that_is_not_closed_needs_linear_time(parse):
     def reject(size):
         with pytest.raises(ValueError, match=r"."):

@@ -17,7 +17,7 @@ from daemon.detection.clients.request_counters import read_counters
 from daemon.detection.coverage.request_signal import RequestSignal
 from daemon.detection.policy import verdict
 from daemon.detection.policy.pods.states import PodHistory
-from daemon.detection.policy.requests import comparison as detection
+from daemon.detection.policy.requests.comparison import Comparison, add_interval
 from daemon.detection.sampling.gateway_reader import GatewayReader
 from daemon.detection.sampling.request_readers import PodReader
 from daemon.kubernetes.argo_rollouts.rollout import parse_rollout
@@ -306,14 +306,14 @@ async def test_a_verdict_is_healthy_only_if_errors_would_be_seen(setup):
     of_pods, of_gateway, seen = TABLE[setup]
     cluster = _Running(of_pods, of_gateway, setup.partition(":")[0].lower())
     gateways = GatewayReader(cluster.find_pods, cluster.read_gateway)
-    reader, comparison, limits = PodReader(cluster, cluster, gateways), detection.Comparison(), DetectionLimits()
+    reader, comparison, limits = PodReader(cluster, cluster, gateways), Comparison(), DetectionLimits()
     for _ in range(5):
         await asyncio.sleep(3)
         cluster.requests += 50
         await gateways.refresh()
         reader.follow_routes(cluster, samples.canary())
         if found := await reader.measure(samples.canary(), (None, None), 1):
-            comparison = detection.add_interval(
+            comparison = add_interval(
                 comparison, found.canary, found.stable, found.seconds, limits, found.gateway, pod_seconds=None
             )
     sources = verdict.Sources(PodHistory(), comparison, problem=reader.problem())
@@ -351,7 +351,7 @@ def _release(of_pods, of_gateway, fault):
                 for name, counters in zip(ended, new[:2], strict=True)
             ]
             gateway, split = of_gateway and GatewayInterval(*new[2:]), TrafficSplit(controller.weight, 1, 1)
-            controller.comparison = detection.add_interval(
+            controller.comparison = add_interval(
                 controller.comparison, *served, 1.0, controller.limits, gateway, split=split, pod_seconds=None
             )
             controller.advance(now)

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from daemon.detection.coverage.policy import rules as _rules
+from daemon.detection.coverage.policy.rules import RuleExamination, read_rules
 from daemon.model.alert import LabelNames
 from daemon.model.route import Backend, CanaryBackends
 from daemon.monitoring.request_metrics import gateway_rules, shared_rules
@@ -34,9 +34,9 @@ def test_stable_stands_for_the_canary_only_between_releases(has_traffic, metric,
         | {"type": "recording" if "record" in one else "alerting"}
         for one in rules.render("shop")[0]["rules"]
     ]
-    known = _rules.read_rules({"groups": [{"rules": loaded}]}, (samples.ROLLBACK,))
+    known = read_rules({"groups": [{"rules": loaded}]}, (samples.ROLLBACK,))
 
-    examination = _rules.RuleExamination(canary, known, LabelNames(), has_traffic=has_traffic)
+    examination = RuleExamination(canary, known, LabelNames(), has_traffic=has_traffic)
     of_stable = re.findall(stable_series + r'.*?"pullback_operand", "(\d+)"', " ".join(examination.queries))
     working = examination.find_working([({"pullback_operand": one}, 1.0) for one in of_stable])
 

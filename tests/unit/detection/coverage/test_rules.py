@@ -7,7 +7,7 @@ import pytest
 
 from daemon.detection.coverage.clients import AlertSignal, AnswerCache
 from daemon.detection.coverage.policy import delivery
-from daemon.detection.coverage.policy import rules as _rules
+from daemon.detection.coverage.policy.rules import RuleExamination, read_rules
 from daemon.model.alert import LabelNames
 from daemon.settings import Settings
 from daemon.setup.protect import settings as _settings
@@ -24,8 +24,8 @@ BY_APP = RATIO.format("by (namespace, app)", "")
 def is_working(query, series=STABLE, samples=4, records=(), **labels):
     """Prometheus has one series of http_requests_total for the stable pods, and nothing else."""
     rule = {"name": "CanaryErrors", "type": "alerting", "query": query, "labels": {"severity": "critical", **labels}}
-    rules = _rules.read_rules({"groups": [{"rules": [*records, rule]}]}, Settings().rules)
-    examination = _rules.RuleExamination(canary(), rules, LabelNames(), has_traffic=False)
+    rules = read_rules({"groups": [{"rules": [*records, rule]}]}, Settings().rules)
+    examination = RuleExamination(canary(), rules, LabelNames(), has_traffic=False)
     parts = " or ".join(examination.queries).split("label_replace(")
     numbers = [re.search(r'operand", "(\d+)', one)[1] for one in parts if "http_requests_total" in one and series]
     return bool(examination.find_working([({**series, "pullback_operand": one}, samples) for one in numbers]))
@@ -160,7 +160,7 @@ async def test_a_rule_counts_only_after_an_evaluation_without_an_error(state, ho
 def test_a_rule_for_one_version_waits_for_the_series_of_that_version():
     query = RATIO.format("", 'version="v6",')
     rule = {"name": "CanaryErrors", "type": "alerting", "query": query, "labels": {"severity": "critical"}}
-    rules = _rules.read_rules({"groups": [{"rules": [rule]}]}, Settings().rules)
-    examination = _rules.RuleExamination(canary(), rules, LabelNames(), has_traffic=False)
+    rules = read_rules({"groups": [{"rules": [rule]}]}, Settings().rules)
+    examination = RuleExamination(canary(), rules, LabelNames(), has_traffic=False)
     assert examination.find_working([]) == []
     assert list(examination.problems) == ["a rule selects the version v6, of which the canary has no series yet"]

@@ -10,9 +10,24 @@ from typing import Any
 import pytest
 import yaml
 
-from daemon.follow_ups.gitops import policy as gitops_follow_up
-from daemon.follow_ups.gitops.policy import GitOpsAction, IsSuspended, KeepSuspended, NotNeeded, Resume, Suspend
-from daemon.kubernetes.gitops import objects as gitops
+from daemon.follow_ups.gitops.policy import (
+    GitOpsAction,
+    IsSuspended,
+    KeepSuspended,
+    NotNeeded,
+    Resume,
+    Suspend,
+    after_attempt,
+    after_failure,
+    after_resumption,
+    after_suspension,
+    build_follow_up,
+    choose_action,
+    find_deleted_holders,
+    plan_resumption,
+    plan_suspension,
+)
+from daemon.kubernetes.gitops import objects
 from daemon.kubernetes.gitops.objects import read_state
 from daemon.model.canary import CanaryRef
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension, WeightDrift
@@ -183,7 +198,7 @@ def record(*follow_ups: FollowUp, **changes: Any) -> Rollback:
 
 
 def entry(there: Rollback, found: WeightDrift, *, suspends: bool = False) -> FollowUp:
-    one = gitops_follow_up.build_follow_up(there, found, suspends=suspends, now=samples.after(80))
+    one = build_follow_up(there, found, suspends=suspends, now=samples.after(80))
     assert one is not None
     return one
 
@@ -198,7 +213,7 @@ def test_a_drift_is_recorded_once_with_instructions() -> None:
     )
     assert one.detail.startswith(f"{APPS} (kustomize-controller) raised VirtualService shop/podinfo; ")
     assert found.advice in one.detail
-    assert gitops_follow_up.build_follow_up(record(one), found, suspends=False, now=samples.after(99)) is None
+    assert build_follow_up(record(one), found, suspends=False, now=samples.after(99)) is None
 
 
 def test_a_second_route_of_the_same_owner_is_added_once() -> None:
@@ -209,7 +224,7 @@ def test_a_second_route_of_the_same_owner_is_added_once() -> None:
     longer = entry(record(first), other)
     assert "also commit to VirtualService shop/podinfo-opt-in: spec.http[0].route[1].weight: 0" in longer.detail
     assert (longer.state, longer.at) == (first.state, first.at)
-    assert gitops_follow_up.build_follow_up(record(longer), other, suspends=False, now=samples.after(99)) is None
+    assert build_follow_up(record(longer), other, suspends=False, now=samples.after(99)) is None
 
 
 def test_an_object_is_suspended_only_if_enabled_and_known() -> None:
@@ -233,7 +248,7 @@ def gitops_state(owner: GitOpsOwner = APPS, **changes: Any) -> GitOpsState:
 
 
 def plan(found: GitOpsState | None, *, was_suspended: bool = False) -> object:
-    return gitops_follow_up.plan_suspension(found, APPS, HOLDER, was_suspended=was_suspended)
+    return plan_suspension(found, APPS, HOLDER, was_suspended=was_suspended)
 
 
 def test_an_active_object_that_lists_the_route_is_suspended() -> None:
@@ -278,24 +293,20 @@ def test_a_suspension_is_found_after_a_crash_and_not_repeated_after_a_resumption
 
 def test_the_last_holder_restores_the_original_value() -> None:
     both = Suspension("false", (HOLDER, "shop/other/other-1"))
-    assert gitops_follow_up.plan_resumption(
-        gitops_state(is_reconciling=False, suspension=both), (HOLDER,)
-    ) == KeepSuspended(Suspension("false", ("shop/other/other-1",)))
-    assert gitops_follow_up.plan_resumption(
+    assert plan_resumption(gitops_state(is_reconciling=False, suspension=both), (HOLDER,)) == KeepSuspended(
+        Suspension("false", ("shop/other/other-1",))
+    )
+    assert plan_resumption(
         gitops_state(is_reconciling=False, suspension=Suspension("false", (HOLDER,))), (HOLDER,)
     ) == Resume("false")
     # If another client has resumed the object, its field stays.
-    assert gitops_follow_up.plan_resumption(
-        gitops_state(suspension=Suspension("false", (HOLDER,))), (HOLDER,)
-    ) == Resume(None)
+    assert plan_resumption(gitops_state(suspension=Suspension("false", (HOLDER,))), (HOLDER,)) == Resume(None)
     assert (
-        gitops_follow_up.plan_resumption(
-            gitops_state(is_reconciling=False, suspension=Suspension("false", ("shop/x/y",))), (HOLDER,)
-        )
+        plan_resumption(gitops_state(is_reconciling=False, suspension=Suspension("false", ("shop/x/y",))), (HOLDER,))
         is None
     )
-    assert gitops_follow_up.plan_resumption(gitops_state(is_reconciling=False), (HOLDER,)) is None
-    assert gitops_follow_up.plan_resumption(None, (HOLDER,)) is None
+    assert plan_resumption(gitops_state(is_reconciling=False), (HOLDER,)) is None
+    assert plan_resumption(None, (HOLDER,)) is None
 
 
 def test_deleted_holders_are_those_of_this_canary_without_a_record() -> None:
@@ -306,10 +317,8 @@ def test_deleted_holders_are_those_of_this_canary_without_a_record() -> None:
         "null", (HOLDER, "shop/podinfo/podinfo-rev1", "shop/podinfo-2/podinfo-rev1", "else/podinfo/x")
     )
     canary = CanaryRef("shop", "podinfo")
-    assert gitops_follow_up.find_deleted_holders(suspension, canary, (record(suspended),)) == (
-        "shop/podinfo/podinfo-rev1",
-    )
-    assert gitops_follow_up.find_deleted_holders(suspension, canary, (record(),)) == (
+    assert find_deleted_holders(suspension, canary, (record(suspended),)) == ("shop/podinfo/podinfo-rev1",)
+    assert find_deleted_holders(suspension, canary, (record(),)) == (
         HOLDER,
         "shop/podinfo/podinfo-rev1",
     )
@@ -350,31 +359,22 @@ PENDING, SUSPENDED, FAILED, MANUAL, DONE = (
 )
 def test_the_next_action(one: FollowUp, state: bool, suspends: bool, expected: GitOpsAction) -> None:
     over = record(one, phase=RollbackPhase.COMPLETED)
-    assert (
-        gitops_follow_up.choose_action(record(one) if state else over, one, overtaken=False, suspends=suspends)
-        is expected
-    )
+    assert choose_action(record(one) if state else over, one, overtaken=False, suspends=suspends) is expected
     if state:
-        gone_on = gitops_follow_up.choose_action(record(one), one, overtaken=True, suspends=suspends)
-        assert gone_on is gitops_follow_up.choose_action(over, one, overtaken=False, suspends=suspends)
+        gone_on = choose_action(record(one), one, overtaken=True, suspends=suspends)
+        assert gone_on is choose_action(over, one, overtaken=False, suspends=suspends)
 
 
 def test_the_detail_contains_the_drift_once() -> None:
     first = entry(record(), find_drift("kustomize-controller", route(FLUX), *WEIGHTS), suspends=True)
-    suspended = gitops_follow_up.after_suspension(
-        dataclasses.replace(first, saved_values=SAVED), APPS, samples.after(81)
-    )
+    suspended = after_suspension(dataclasses.replace(first, saved_values=SAVED), APPS, samples.after(81))
     assert suspended.detail.startswith(f"{APPS} is suspended until this rollback ends, so it deploys nothing")
     assert suspended.detail.endswith(f"; {first.detail}")
-    taken = gitops_follow_up.after_failure(
-        suspended, FAILED, f"{APPS} was resumed", samples.after(82), needs_restore=True
-    )
+    taken = after_failure(suspended, FAILED, f"{APPS} was resumed", samples.after(82), needs_restore=True)
     assert (taken.detail, taken.saved_values) == (f"{APPS} was resumed; {first.detail}", SAVED)
-    over = gitops_follow_up.after_resumption(taken, APPS, gitops_state(), Resume(None), samples.after(83))
+    over = after_resumption(taken, APPS, gitops_state(), Resume(None), samples.after(83))
     assert over == dataclasses.replace(taken, saved_values=None)
-    back = gitops_follow_up.after_resumption(
-        suspended, APPS, gitops_state(is_reconciling=False), Resume("null"), samples.after(83)
-    )
+    back = after_resumption(suspended, APPS, gitops_state(is_reconciling=False), Resume("null"), samples.after(83))
     assert (back.state, back.detail, back.saved_values) == (DONE, f"{APPS} is resumed", None)
 
 
@@ -449,13 +449,13 @@ def test_flux_lists_its_resources_in_the_inventory(owner: GitOpsOwner, spec: Any
     ids=range(7),
 )
 def test_invalid_annotations_are_ignored(annotation: str, suspension: Suspension | None) -> None:
-    document = {"metadata": {"annotations": {gitops.SUSPENDED: annotation}}, "spec": {"suspend": True}}
+    document = {"metadata": {"annotations": {objects.SUSPENDED: annotation}}, "spec": {"suspend": True}}
     assert read_state(APPS, document, None).suspension == suspension
 
 
 def test_self_heal_of_an_application_is_restored_without_an_original_value() -> None:
     document = {
-        "metadata": {"annotations": {gitops.SUSPENDED: '{"original": null, "holders": ["a/b/c"]}'}},
+        "metadata": {"annotations": {objects.SUSPENDED: '{"original": null, "holders": ["a/b/c"]}'}},
         "spec": {},
     }
     assert read_state(APPLICATION, document, None).suspension == Suspension("true", ("a/b/c",))
@@ -463,23 +463,17 @@ def test_self_heal_of_an_application_is_restored_without_an_original_value() -> 
 
 def test_a_lost_suspension_needs_a_person_and_has_a_command() -> None:
     suspended = dataclasses.replace(follow_up(SUSPENDED, SAVED), detail="…")
-    gone = gitops_follow_up.after_resumption(
-        suspended, APPS, gitops_state(is_reconciling=False), None, samples.after(83)
-    )
+    gone = after_resumption(suspended, APPS, gitops_state(is_reconciling=False), None, samples.after(83))
     assert (gone.state, gone.saved_values) == (FAILED, None)
     command = shlex.split(gone.detail.partition("to resume: ")[2])
     assert command[:4] == ["kubectl", "patch", "kustomization.kustomize.toolkit.fluxcd.io", "apps"]
     assert json.loads(command[command.index("-p") + 1]) == {"spec": {"suspend": False}}
-    step = gitops_follow_up.plan_suspension(
-        gitops_state(APPLICATION, is_reconciling=False), APPLICATION, HOLDER, was_suspended=True
-    )
+    step = plan_suspension(gitops_state(APPLICATION, is_reconciling=False), APPLICATION, HOLDER, was_suspended=True)
     assert isinstance(step, ManualAction)
     assert json.loads(shlex.split(step.detail)[-1]) == {"spec": {"syncPolicy": {"automated": {"selfHeal": True}}}}
     # Without a known suspension there is nothing to resume.
     for state, found in ((PENDING, gitops_state(is_reconciling=False)), (SUSPENDED, gitops_state()), (SUSPENDED, None)):
-        one = gitops_follow_up.after_resumption(
-            dataclasses.replace(suspended, state=state), APPS, found, None, samples.after(83)
-        )
+        one = after_resumption(dataclasses.replace(suspended, state=state), APPS, found, None, samples.after(83))
         assert one.state is FollowUpState.NOT_NEEDED
 
 
@@ -488,7 +482,7 @@ def test_a_truncated_detail_contains_no_partial_command() -> None:
     pointers = [f"/spec/http/{rule}/route/0/weight" for rule in range(6)]
     long = describe_ignore_rule(APPS, far, "networking.istio.io", pointers, has_rollout=False)
     before = dataclasses.replace(follow_up(PENDING), detail=long)
-    detail = gitops_follow_up.after_attempt(before, "x" * 300, "no answer").detail
+    detail = after_attempt(before, "x" * 300, "no answer").detail
     assert len(detail) <= 1024
     assert "kubectl" not in detail
     assert parse_list(detail, "spec: ignore")[0]["paths"] == list(pointers)

@@ -15,7 +15,7 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.follow_ups.helm import clients as helm_client
+from daemon.follow_ups.helm import clients
 from daemon.model.route import PatchOperation
 from daemon.traffic.routing import routes
 from daemon.util import errors
@@ -76,7 +76,7 @@ PLANNERS = {"VirtualService": plan_zero}
 
 
 def test_routes_are_set_to_zero_and_all_other_text_is_unchanged() -> None:
-    found, changed = helm_client.set_manifest_to_zero(BEFORE + ROUTE + AFTER, PLANNERS)
+    found, changed = clients.set_manifest_to_zero(BEFORE + ROUTE + AFTER, PLANNERS)
     assert changed == ("VirtualService web",)
     assert found.startswith(BEFORE + "---\n# Source: shop/templates/route.yaml\n")
     assert found.endswith(AFTER)
@@ -89,15 +89,15 @@ def test_routes_are_set_to_zero_and_all_other_text_is_unchanged() -> None:
 
 
 def test_a_manifest_at_zero_is_not_changed() -> None:
-    once, _ = helm_client.set_manifest_to_zero(ROUTE + AFTER, PLANNERS)
-    assert helm_client.set_manifest_to_zero(once, PLANNERS) == (once, ())
+    once, _ = clients.set_manifest_to_zero(ROUTE + AFTER, PLANNERS)
+    assert clients.set_manifest_to_zero(once, PLANNERS) == (once, ())
 
 
 def test_a_changed_manifest_can_be_set_to_zero_again() -> None:
-    once, _ = helm_client.set_manifest_to_zero(ROUTE, PLANNERS)
+    once, _ = clients.set_manifest_to_zero(ROUTE, PLANNERS)
     raised = once.replace('"weight": 0', '"weight": 9').replace('"weight": 100', '"weight": 91')
     assert raised != once
-    assert helm_client.set_manifest_to_zero(raised, PLANNERS) == (once, ("VirtualService web",))
+    assert clients.set_manifest_to_zero(raised, PLANNERS) == (once, ("VirtualService web",))
 
 
 @pytest.mark.parametrize(
@@ -119,7 +119,7 @@ def test_a_changed_manifest_can_be_set_to_zero_again() -> None:
     ids=range(12),
 )
 def test_a_document_that_cannot_be_changed_safely_stays_as_it_is(manifest: str) -> None:
-    assert helm_client.set_manifest_to_zero(manifest, PLANNERS) == (manifest, ())
+    assert clients.set_manifest_to_zero(manifest, PLANNERS) == (manifest, ())
 
 
 def test_operations_that_do_not_apply_change_nothing() -> None:
@@ -134,7 +134,7 @@ def test_operations_that_do_not_apply_change_nothing() -> None:
         PatchOperation("add", "/kind/x", 5),
     ):
         planners = {"VirtualService": lambda _, one=operation: [one]}
-        assert helm_client.set_manifest_to_zero(ROUTE, planners) == (ROUTE, ()), operation
+        assert clients.set_manifest_to_zero(ROUTE, planners) == (ROUTE, ()), operation
 
 
 def test_json_patch_supports_the_operations_of_all_planners() -> None:
@@ -170,12 +170,12 @@ def secret(raw: bytes) -> dict[str, Any]:
 
 
 def test_an_encoded_release_can_be_decoded() -> None:
-    assert helm_client.decode({"data": {"release": helm_client.encode(BODY)}}) == BODY
+    assert clients.decode({"data": {"release": clients.encode(BODY)}}) == BODY
 
 
 def test_a_release_has_the_encoding_of_helm() -> None:
     # base64 twice, then gzip. Helm recognizes gzip by the first three bytes.
-    packed = base64.b64decode(base64.b64decode(helm_client.encode(BODY)))
+    packed = base64.b64decode(base64.b64decode(clients.encode(BODY)))
     assert packed.startswith(b"\x1f\x8b\x08")
     assert json.loads(gzip.decompress(packed)) == BODY
 
@@ -190,7 +190,7 @@ json_values = st.recursive(
 @given(st.dictionaries(st.text(), json_values, max_size=5))
 def test_encoding_and_decoding_change_no_value(config: dict[str, Any]) -> None:
     body = BODY | {"config": config}
-    assert helm_client.decode({"data": {"release": helm_client.encode(body)}}) == body
+    assert clients.decode({"data": {"release": clients.encode(body)}}) == body
 
 
 @pytest.mark.parametrize(
@@ -212,7 +212,7 @@ def test_encoding_and_decoding_change_no_value(config: dict[str, Any]) -> None:
 )
 def test_an_invalid_release_is_an_error(broken: dict[str, Any]) -> None:
     with pytest.raises(errors.Rejected, match="contains no valid Helm release"):
-        helm_client.decode(broken)
+        clients.decode(broken)
 
 
 def test_decompression_stops_at_the_size_limit() -> None:
@@ -220,12 +220,12 @@ def test_decompression_stops_at_the_size_limit() -> None:
     bomb = packing.compress(b'{"a":"' + b"0" * (64 << 20)) + packing.flush()
     assert len(bomb) < 128 * 1024
     with pytest.raises(errors.Rejected, match="more than 16 MiB"):
-        helm_client.decode(secret(base64.b64encode(bomb)))
+        clients.decode(secret(base64.b64encode(bomb)))
 
 
 def test_labels_of_users_are_kept() -> None:
     before = {"name": "shop", "owner": "helm", "status": "superseded", "version": "6", "createdAt": "1", "team": "a"}
-    assert helm_client.build_labels(BODY, before, "createdAt", AT) == {
+    assert clients.build_labels(BODY, before, "createdAt", AT) == {
         "team": "a", "name": "shop", "owner": "helm", "status": "deployed", "version": "7", "createdAt": "1795417200",
     }  # fmt: skip
 
@@ -234,4 +234,4 @@ def test_labels_of_users_are_kept() -> None:
     ("labels", "number"), [({"version": "12"}, 12), ({"version": "x"}, 0), ({"version": "9" * 30}, 0), ({}, 0)]
 )
 def test_the_revision_number_comes_from_a_label(labels: dict[str, str], number: int) -> None:
-    assert helm_client.read_number({"metadata": {"labels": labels}}) == number
+    assert clients.read_number({"metadata": {"labels": labels}}) == number

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.follow_ups.helm import policy as helm_follow_up
+from daemon.follow_ups.helm import policy
 from daemon.follow_ups.helm.policy import CreateRevision, HelmAction, MarkSuperseded, Retry, UpToDate
 from daemon.model.gitops import DeployedRelease, HelmRelease, HelmRevision, HelmWeightValue
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline
@@ -34,7 +34,7 @@ def record(phase: RollbackPhase = RollbackPhase.ZEROED, **changes: Any) -> Rollb
 
 
 def choose_action(record: Rollback, *, overtaken: bool = False, at: float = 63) -> HelmAction:
-    return helm_follow_up.choose_action(
+    return policy.choose_action(
         record, FollowUpKind.HELM, NAME, overtaken=overtaken, now=samples.after(at), give_up_after=GIVE_UP_SECONDS
     )  # fmt: skip
 
@@ -88,7 +88,7 @@ def test_follow_ups_of_other_releases_do_not_matter() -> None:
 
 def test_after_the_time_limit_the_follow_up_fails_with_a_command() -> None:
     def failed(at: float) -> FollowUp:
-        return helm_follow_up.record_problem(
+        return policy.record_problem(
             entry(at=100), "no answer", "helm upgrade …", now=samples.after(at), give_up_after=GIVE_UP_SECONDS
         )  # fmt: skip
 
@@ -99,11 +99,9 @@ def test_after_the_time_limit_the_follow_up_fails_with_a_command() -> None:
 
 
 def test_the_upgrade_command_is_quoted() -> None:
-    assert (
-        helm_follow_up.upgrade_command(VALUE) == "helm upgrade web CHART -n shop --reuse-values --set canary.weight=0"
-    )
+    assert policy.upgrade_command(VALUE) == "helm upgrade web CHART -n shop --reuse-values --set canary.weight=0"
     special = dataclasses.replace(VALUE, weight_value="a;b.$(c)")
-    assert helm_follow_up.upgrade_command(special).endswith("--set 'a;b.$(c)=0'")
+    assert policy.upgrade_command(special).endswith("--set 'a;b.$(c)=0'")
 
 
 # -- a release
@@ -121,8 +119,8 @@ def release(newest: DeployedRelease | None, *others: HelmRevision) -> HelmReleas
     return HelmRelease("shop", "web", tuple(revisions), newest)
 
 
-def plan(planned: HelmRelease, path: str = "canary.weight") -> helm_follow_up.HelmStep:
-    return helm_follow_up.plan_release(planned, dataclasses.replace(VALUE, weight_value=path), record())
+def plan(planned: HelmRelease, path: str = "canary.weight") -> policy.HelmStep:
+    return policy.plan_release(planned, dataclasses.replace(VALUE, weight_value=path), record())
 
 
 def test_the_next_revision_changes_only_the_weight() -> None:
@@ -145,7 +143,7 @@ def test_a_weight_of_zero_needs_no_change(value: Any) -> None:
 def test_zero_has_the_type_of_the_previous_weight(value: Any, zero: Any) -> None:
     planned = plan(release(deployed(config={"canary": {"weight": value}})))
     assert isinstance(planned, CreateRevision)
-    written = helm_follow_up.effective_value(deployed(config=planned.revision.values), "canary.weight")
+    written = policy.effective_value(deployed(config=planned.revision.values), "canary.weight")
     assert (written, type(written)) == (zero, type(zero))
 
 
@@ -233,7 +231,7 @@ def test_an_uninstalled_release_needs_no_change() -> None:
 
 
 def test_after_a_crash_the_own_revision_is_completed() -> None:
-    description = helm_follow_up.describe_revision(VALUE, record())
+    description = policy.describe_revision(VALUE, record())
     ours = deployed(config={"canary": {"weight": 0}}, description=description)
     assert plan(release(ours, HelmRevision(6, "superseded"))) == UpToDate(
         "revision 7 of shop/web has canary.weight at 0", ours=True
@@ -271,7 +269,7 @@ def _without(values: Any) -> Any:
 
 
 def test_the_change_is_described_in_one_line() -> None:
-    assert helm_follow_up.describe_change(VALUE, 8, 25, ("VirtualService web",)) == (
+    assert policy.describe_change(VALUE, 8, 25, ("VirtualService web",)) == (
         "revision 8 of shop/web has canary.weight at 0, was 25; its manifest sets VirtualService web to 0"
     )
-    assert "its manifest has no route to the canary" in helm_follow_up.describe_change(VALUE, 8, "x" * 99, ())
+    assert "its manifest has no route to the canary" in policy.describe_change(VALUE, 8, "x" * 99, ())

@@ -3,8 +3,7 @@
 import pytest
 
 from daemon.model.canary import CanaryRef
-from daemon.monitoring.promql import query_limit
-from daemon.monitoring.promql import syntax as promql_syntax
+from daemon.monitoring.promql import query_limit, syntax
 from daemon.monitoring.request_metrics import alert_rules, shared_rules
 from daemon.monitoring.request_metrics.discovery import describe_pod_metrics
 from tests.support.builders import samples
@@ -35,6 +34,6 @@ def test_a_full_set_gets_a_second_one_and_nobody_moves(kind):
     assert (1 < len(sets) < 6, max(len(one["rules"]) for one in groups)) == (True, 20)
     for rule in groups[0]["rules"]:
         assert len(rule["expr"]) <= query_limit.MAX_BYTES
-        promql_syntax.parse(rule["expr"], checks_patterns=False)
+        syntax.parse(rule["expr"], checks_patterns=False)
     later = shared_rules.arrange(sets, {names[0]: (), **need("a", workload_kind=kind)})
     assert all(later[key].members.keys() - {"a"} == one.members.keys() - {names[0]} for key, one in sets.items())

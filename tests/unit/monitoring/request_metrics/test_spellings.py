@@ -3,7 +3,7 @@
 import pytest
 
 from daemon.detection.clients.request_counters import read_counters
-from daemon.monitoring.promql import templates as promql
+from daemon.monitoring.promql.templates import metric_names, name_label
 from daemon.monitoring.request_metrics.alert_rules import rule_groups
 from daemon.monitoring.request_metrics.discovery import describe_series
 from tests.support.builders import samples
@@ -20,9 +20,9 @@ def test_rules_use_the_names_that_prometheus_has(separator, suffix):
         describe_series(canary, [({"pullback_name": metric + suffix, **labels}, 1.0)]), callers=(), bounds_latency=True
     )
     failed = groups[0]["rules"][1]["expr"]
-    assert promql.metric_names(failed) == ("pullback:canary_requests:slow", metric + suffix)
-    assert f"{promql.name_label(pod)}=~" in failed
-    assert f"{promql.name_label(status)}!~" in failed
+    assert metric_names(failed) == ("pullback:canary_requests:slow", metric + suffix)
+    assert f"{name_label(pod)}=~" in failed
+    assert f"{name_label(status)}!~" in failed
     assert ("histogram_count(increase(" in failed, len(groups)) == ((False, 1) if suffix else (True, 2))
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from daemon.app.cluster_view import build_empty_store
 from daemon.app.dependencies import SystemClock
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import DRILL, read_canary
 from daemon.kubernetes.records import rollback_client
 from daemon.model.alert import Alert, AlertSource, DefaultMode, LabelNames, PolicyRule
 from daemon.model.canary import CanaryPhase, CanaryRef
@@ -75,9 +75,9 @@ def test_after_a_dry_run_drill_a_real_alert_about_a_promoted_revision_still_esca
     (True, "true", True), (False, "true", False), (True, "yes", False), (True, None, False),
 ])  # fmt: skip
 def test_only_a_suspended_canary_can_belong_to_a_drill(suspend: bool, value: str | None, is_drill: bool) -> None:
-    document = builders.canary("shop", annotations={} if value is None else {flagger.DRILL: value})
+    document = builders.canary("shop", annotations={} if value is None else {DRILL: value})
     document["spec"]["suspend"] = suspend
-    assert flagger.read_canary(document).is_drill is is_drill
+    assert read_canary(document).is_drill is is_drill
 
 
 def test_an_alert_without_a_canary_name_never_means_the_canary_of_a_drill() -> None:

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from daemon.model.canary import AlertPause
 from daemon.model.decision import GateAnswer, GateSnapshot, Reason
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, GateProfile, PromotionPolicy, Stage, WebhookType
-from daemon.release.gates.policy import approvals as policy_approvals
 from daemon.release.gates.policy import gate_rules, stages
+from daemon.release.gates.policy.approvals import evaluate_approval
 from tests.support.builders import revision_samples, samples
 
 Gate = Callable[[GateSnapshot], GateAnswer]
@@ -158,9 +158,7 @@ def test_a_promotion_needs_the_conditions_of_an_increase_and_an_approval(snapsho
     assert profile is not None
     if profile.promotion.approvals == 0:
         return
-    decision = policy_approvals.evaluate_approval(
-        canary, snapshot.record, profile.promotion, snapshot.now, snapshot.clock_tolerance
-    )
+    decision = evaluate_approval(canary, snapshot.record, profile.promotion, snapshot.now, snapshot.clock_tolerance)
     assert decision.reason is answer.decision.reason is Reason.APPROVED
     assert canary.approval is not None
     assert canary.approval.revision == canary.revision != ""

@@ -11,7 +11,7 @@ from daemon.model.canary import ANY_REVISION, AlertPause, Controller
 from daemon.model.gate import ACCEPTANCE_GATES, CheckResult, CheckState, CheckStatus, Stage, WebhookType
 from daemon.model.revision import AnnotationRecord, WeightRecord
 from daemon.model.steps import Wait
-from daemon.release.stage_driver import policy as stage_plan
+from daemon.release.stage_driver import policy
 from daemon.release.stage_driver.policy import (
     AskGates,
     CheckFailures,
@@ -95,15 +95,15 @@ STEPS: dict[str, tuple[StageInput, type[NextStep] | NextStep]] = {
 
 @pytest.mark.parametrize(("stage_input", "step"), STEPS.values(), ids=STEPS)
 def test_steps(stage_input: StageInput, step: type[NextStep] | NextStep) -> None:
-    planned = stage_plan.plan_step(stage_input)
+    planned = policy.plan_step(stage_input)
     assert type(planned) is step if isinstance(step, type) else planned == step
 
 
 def test_relevant_canaries() -> None:
     canary = samples.canary(controller=Controller.NONE)
-    assert not stage_plan.has_steps(canary, frozenset())
-    assert stage_plan.has_steps(canary, frozenset({ROLLOUT}))
-    assert not stage_plan.has_steps(samples.canary(controller=Controller.FLAGGER), ALL)
+    assert not policy.has_steps(canary, frozenset())
+    assert policy.has_steps(canary, frozenset({ROLLOUT}))
+    assert not policy.has_steps(samples.canary(controller=Controller.FLAGGER), ALL)
 
 
 FAILED = result(CheckState.FAILED, "5% <= 1%", finished_at=samples.after(1000))
@@ -157,4 +157,4 @@ def test_the_next_pass_is_no_later_than_the_end_of_the_soak(seconds, pause):
     profile = dataclasses.replace(PROFILE, stages=(Stage(5, 30),))
     record = dataclasses.replace(revision_samples.record(), weights=(WeightRecord(5, samples.after(0)),))
     soaking = state(5, stage_driven=True, profile=profile, record=record)
-    assert stage_plan.find_pause(soaking, 10, samples.after(seconds)) == pause
+    assert policy.find_pause(soaking, 10, samples.after(seconds)) == pause

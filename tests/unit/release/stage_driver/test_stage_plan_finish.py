@@ -7,7 +7,7 @@ import pytest
 from daemon.model.canary import Controller, Workload
 from daemon.model.revision import Finish
 from daemon.model.steps import ScaleCanaryToZero, Wait
-from daemon.release.stage_driver import policy as stage_plan
+from daemon.release.stage_driver import policy
 from daemon.release.stage_driver.policy import FinishInput, FinishStep, RestoreOptInRules
 from tests.support.builders import revision_samples, samples
 
@@ -36,7 +36,7 @@ def test_opt_in_rules_return_when_the_pods_run_the_next_revision(
         rollback=None,
         fresh=True,
     )
-    assert isinstance(stage_plan.plan_finish(state), expected)
+    assert isinstance(policy.plan_finish(state), expected)
 
 
 @pytest.mark.parametrize(("replicas", "ready", "expected"), [(2, 2, ScaleCanaryToZero), (0, 2, Wait), (2, 0, Wait)])
@@ -53,4 +53,4 @@ def test_the_end_of_a_release_keeps_the_last_pods_that_serve(replicas, ready, ex
         rollback=None,
         fresh=True,
     )
-    assert isinstance(stage_plan.plan_finish(state), expected)
+    assert isinstance(policy.plan_finish(state), expected)

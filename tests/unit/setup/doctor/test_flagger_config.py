@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from daemon.kubernetes.flagger import canary as flagger
+from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.server.authentication import webhook_password
 from tests.support.builders.doctor_canaries import ALL, OURS, canary
 from tests.support.builders.examination import examine, find_one, problem_ids
@@ -167,11 +167,9 @@ def test_a_wrong_password(tmp_path: Path) -> None:
     secret = "0123456789abcdef0123456789abcdef"
     (tmp_path / "secret").write_text(secret)
     web = {"flagger": {"secret_files": [tmp_path / "secret"]}}
-    hooks = flagger.build_webhooks("http://pullback", "shop", webhook_password(secret, "shop"))
+    hooks = build_webhooks("http://pullback", "shop", webhook_password(secret, "shop"))
     assert problem_ids(examine(canary(hooks), web=web)) == []
-    found = examine(
-        canary(flagger.build_webhooks("http://pullback", "shop", webhook_password(secret, "other"))), web=web
-    )
+    found = examine(canary(build_webhooks("http://pullback", "shop", webhook_password(secret, "other"))), web=web)
     assert set(problem_ids(found)) == {"hooks/wrong-password"}
     assert {one.fix for one in found if one.id == "hooks/wrong-password"} == {"pullback hooks -n shop"}
 

@@ -6,16 +6,15 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from daemon.monitoring.promql import analysis as promql_analysis
-from daemon.monitoring.promql import syntax as promql_syntax
-from daemon.monitoring.promql.analysis import ALL_LABELS, Labels
+from daemon.monitoring.promql import syntax
+from daemon.monitoring.promql.analysis import ALL_LABELS, Labels, find_error_threshold, find_labels, find_windows
 from daemon.monitoring.promql.syntax import Binary, Number, PromqlError, Selector
 
 ALL = "everything"
 
 
 def find_result_labels(text: str, **recorded: Labels) -> set[str] | str:
-    found = promql_analysis.find_labels(promql_syntax.parse(text), recorded)
+    found = find_labels(syntax.parse(text), recorded)
     return set(found.names) if found.is_exact else ALL if found == ALL_LABELS else f"all but {sorted(found.names)}"
 
 
@@ -96,42 +95,42 @@ def test_labels_of_recorded_series() -> None:
 )
 def test_invalid_promql(text: str) -> None:
     with pytest.raises(PromqlError):
-        promql_syntax.parse(text)
+        syntax.parse(text)
 
 
 @pytest.mark.parametrize("text", ["(" * 100_000 + "x" + ")" * 100_000, "-" * 100_000 + "x", "x or " * 50_000 + "x"])
 def test_deep_nesting_is_refused(text: str) -> None:
     with pytest.raises(PromqlError, match="at most 250 operators and brackets"):
-        promql_syntax.parse(text)
+        syntax.parse(text)
 
 
 @pytest.mark.parametrize("text", ["(" * 250 + "x" + ")" * 250, "-" * 250 + "x", "x + " * 250 + "x", "x ^ " * 250 + "x"])
 def test_the_deepest_allowed_expression_can_be_analysed(text: str) -> None:
-    found = promql_syntax.parse(text)
-    assert promql_analysis.find_labels(found, {}) == ALL_LABELS
-    assert promql_analysis.find_error_threshold(found, {}) is None
-    assert promql_analysis.find_windows(found, {}) == []
+    found = syntax.parse(text)
+    assert find_labels(found, {}) == ALL_LABELS
+    assert find_error_threshold(found, {}) is None
+    assert find_windows(found, {}) == []
 
 
 @given(st.text(alphabet="sumbyrate(){}[]<>=!~\"'`abc 015.:,#\n+-*/%^@\\", max_size=60))
 def test_random_texts_raise_only_the_documented_error(text: str) -> None:
     try:
-        found = promql_syntax.parse(text)
+        found = syntax.parse(text)
     except PromqlError:
         return
-    promql_analysis.find_labels(found, {})
-    promql_analysis.find_error_threshold(found, {})
-    promql_analysis.find_windows(found, {})
+    find_labels(found, {})
+    find_error_threshold(found, {})
+    find_windows(found, {})
 
 
 def test_operator_precedence() -> None:
-    found = promql_syntax.parse("a + b * c > 2 and d or e")
+    found = syntax.parse("a + b * c > 2 and d or e")
     assert isinstance(found, Binary)
     assert found.operator == "or"
     left = found.left
     assert isinstance(left, Binary)
     assert (left.operator, left.right) == ("and", Selector("d", ()))
-    power = promql_syntax.parse("-2 ^ 3 ^ 2")
+    power = syntax.parse("-2 ^ 3 ^ 2")
     assert power == Binary("*", Number(-1.0), Binary("^", Number(2), Binary("^", Number(3), Number(2))))
 
 
@@ -154,16 +153,16 @@ def test_operator_precedence() -> None:
     ],
 )
 def test_error_thresholds(text: str, share: float | None) -> None:
-    found = promql_analysis.find_error_threshold(promql_syntax.parse(text), {})
+    found = find_error_threshold(syntax.parse(text), {})
     assert found == (None if share is None else pytest.approx(share))
 
 
 def test_recording_rules_are_followed() -> None:
     recordings = {
-        "job:e:ratio": promql_syntax.parse("sum(rate(e[2m])) / sum(rate(r[2m]))"),
-        "loop": promql_syntax.parse("loop > 1"),
+        "job:e:ratio": syntax.parse("sum(rate(e[2m])) / sum(rate(r[2m]))"),
+        "loop": syntax.parse("loop > 1"),
     }
-    expression = promql_syntax.parse("job:e:ratio > 0.01")
-    assert promql_analysis.find_windows(expression, recordings) == [120.0, 120.0]
-    assert promql_analysis.find_error_threshold(expression, recordings) == pytest.approx(0.01)
-    assert promql_analysis.find_windows(promql_syntax.parse("loop"), recordings) == []
+    expression = syntax.parse("job:e:ratio > 0.01")
+    assert find_windows(expression, recordings) == [120.0, 120.0]
+    assert find_error_threshold(expression, recordings) == pytest.approx(0.01)
+    assert find_windows(syntax.parse("loop"), recordings) == []

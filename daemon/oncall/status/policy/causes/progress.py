@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 
 from daemon.cluster.policy.revert_targets import find_restored
-from daemon.model import protection as _protection
 from daemon.model.account import Account, Advice
 from daemon.model.decision import Reason
+from daemon.model.protection import State
 from daemon.model.stable_update import count_earlier_pods
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.oncall.accounts import releases
@@ -56,7 +56,7 @@ def list_assurances(facts: StatusFacts) -> Iterator[str]:
     analysis, protection = facts.canary.analysis, read_expected_protection(facts)
     if facts.is_running and analysis is not None and not analysis.has_failures:
         yield sentence(analysis.text)
-    if protection is not None and protection.state is _protection.State.PROTECTED:
+    if protection is not None and protection.state is State.PROTECTED:
         yield sentence(protection.headline)
 
 

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from daemon.model import protection as _protection
 from daemon.model.account import Advice
+from daemon.model.protection import ProtectionState, State, is_expected
 from daemon.oncall.accounts import advice, releases
 from daemon.oncall.accounts.words import sentence
 from daemon.oncall.status.policy.canary_health import HealthState
@@ -20,11 +20,11 @@ def find_unreached_webhook(facts: StatusFacts) -> Iterator[Finding]:
 
 def find_missing_protection(facts: StatusFacts) -> Iterator[Finding]:
     canary, protection = facts.canary, read_expected_protection(facts)
-    if protection is None or protection.state is _protection.State.PROTECTED or facts.has_failed:
+    if protection is None or protection.state is State.PROTECTED or facts.has_failed:
         return
     if canary.is_held_for_sight and protection.has_replica:
         return  # that hold is a cause of its own, and needs a person only after five minutes
-    why = releases.explain_protection(protection.detail, is_known=protection.state is _protection.State.NOT_PROTECTED)
+    why = releases.explain_protection(protection.detail, is_known=protection.state is State.NOT_PROTECTED)
     steps = (Advice(sentence(protection.fix)),) if protection.fix else ()
     if facts.weight and facts.is_running and protection.was_protected:
         account = tell(why, *steps, advice.roll_back(canary.ref))
@@ -33,8 +33,8 @@ def find_missing_protection(facts: StatusFacts) -> Iterator[Finding]:
         yield Finding(None, tell(why, *steps))
 
 
-def read_expected_protection(facts: StatusFacts) -> _protection.ProtectionState | None:
+def read_expected_protection(facts: StatusFacts) -> ProtectionState | None:
     """None if nobody relies on it."""
     canary = facts.canary
     never_analyses = canary.skips_analysis and canary.analysis_skipped is None
-    return facts.protection if facts.is_for_pipeline or _protection.is_expected(canary) or never_analyses else None
+    return facts.protection if facts.is_for_pipeline or is_expected(canary) or never_analyses else None
