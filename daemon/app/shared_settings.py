@@ -4,10 +4,10 @@ import asyncio
 import math
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.store import Store
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import CONFIG_MAPS
+from daemon.rollback.context import Task, TaskContext
 from daemon.settings import Settings, shared
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
@@ -17,14 +17,14 @@ _REPAIR_SECONDS = 600.0
 _LABELS = {"app.kubernetes.io/managed-by": "pullback"}
 
 
-class SharedSettingsTask:
+class SharedSettingsTask(Task):
     """Implements ``LeaderTask``. The daemon never uses a copy."""
 
     name = "shared settings"
 
-    def __init__(self, settings: Settings, store: Store, client: KubernetesClient) -> None:
+    def __init__(self, context: TaskContext, *, settings: Settings, client: KubernetesClient) -> None:
+        super().__init__(context)
         self._settings = settings
-        self._store = store
         self._client = client
         self._due_at: dict[str, float] = {}
 

@@ -5,43 +5,27 @@ After a promotion, the same record moves no traffic. It pages a person, or start
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy.bake_failures import is_page_after_promotion
-from daemon.cluster.store import Store
 from daemon.detection.request_monitor import RequestMonitor
-from daemon.model import protocols
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.measurements import RequestFinding
 from daemon.model.revision import newest
 from daemon.model.rollback import NewRollback, Trigger
+from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy.rollback_records import next_record_name
-from daemon.rollback.reconcile_state import ReconcileStates
 from daemon.rollback.rollback_start import start_rollback
-from daemon.util import system
 
 REQUESTED_BY = "pullback detection"
 
 
-class DetectionTask:
+class DetectionTask(Task):
     """Implements ``leader_tasks.LeaderTask``. The record starts the rollback on every replica."""
 
     name = "detection"
 
-    def __init__(
-        self,
-        *,
-        store: Store,
-        monitor: RequestMonitor,
-        rollback_client: protocols.RollbackClient,
-        clock: system.Clock,
-        dry_run: bool,
-        states: ReconcileStates,
-    ) -> None:
-        self._states = states
-        self._store = store
+    def __init__(self, context: TaskContext, *, monitor: RequestMonitor) -> None:
+        super().__init__(context)
         self._monitor = monitor
-        self._rollback_client = rollback_client
-        self._clock = clock
-        self._dry_run = dry_run
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)

@@ -5,7 +5,7 @@ it with simulated systems and a virtual clock.
 """
 
 import datetime
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Protocol
 
 from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert
@@ -29,6 +29,7 @@ from daemon.model.resources import LeaderElectionRecord
 from daemon.model.revision import CanaryRevision, MissedAlert, NewRevision, PodTemplate, RevertState
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.rollback_status import PausedAutoscaler
+from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef, RouteStatus
 from daemon.model.steps import StepResult
 from daemon.model.suspension import Suspension
@@ -84,6 +85,14 @@ class RouteClient(Protocol):
 
 class CanaryClient(Protocol):
     """Writes annotations and settings of canary objects."""
+
+    async def annotate(self, canary: Canary, annotations: Mapping[str, str | None]) -> Canary:
+        """None removes an annotation. Raises Conflict if the object has changed."""
+        ...
+
+    async def restrain(self, canary: Canary, enforcement: Enforcement) -> Canary:
+        """Makes the controller keep to the traffic limit."""
+        ...
 
     async def add_alert_pause(self, canary: CanaryRef, pause: AlertPause) -> Canary: ...
 

@@ -131,7 +131,7 @@ class Rule:
     pins_sessions: bool = False
     """Sessions stay with a backend whose weight is 0."""
     is_for_all: bool = dataclasses.field(default=False, kw_only=True)
-    """A client needs no header, cookie, query parameter or identity to reach it. See ``routing._audience``."""
+    """A client needs no header, cookie, query parameter or identity to reach it. See ``routing.audience``."""
 
     def __post_init__(self) -> None:
         stated = [backend.stated_weight for backend in self.backends]

@@ -1,1 +1,1 @@
-"""Deploys the last good version after a promotion. Start with ``decision``."""
+"""Deploys the last good version after a promotion. Start with ``policy.decision``."""

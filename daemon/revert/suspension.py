@@ -8,7 +8,6 @@ import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.store import Store
 from daemon.follow_ups.gitops import policy
 from daemon.follow_ups.gitops.task import GitOpsOwners, write_resumption
 from daemon.model import protocols
@@ -17,6 +16,7 @@ from daemon.model.field_owner import FieldOwner
 from daemon.model.gitops import COMPARISON_DELAY, GitOpsOwner, GitOpsState
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.steps import ManualAction
+from daemon.rollback.context import Task, TaskContext
 from daemon.util import errors
 
 _MAX_ATTEMPTS = 6
@@ -119,13 +119,13 @@ class RevertSuspension:
         return False
 
 
-class RevertSuspensionTask:
+class RevertSuspensionTask(Task):
     """Implements ``LeaderTask``. It reads the owner of a reverted workload, and once after each later change."""
 
     name = "revert-suspension"
 
-    def __init__(self, store: Store, reverts: protocols.RevertClient, suspension: RevertSuspension) -> None:
-        self._store = store
+    def __init__(self, context: TaskContext, *, reverts: protocols.RevertClient, suspension: RevertSuspension) -> None:
+        super().__init__(context)
         self._reverts = reverts
         self._suspension = suspension
         self._settled: dict[CanaryRef, str] = {}

@@ -13,7 +13,6 @@ from typing import NamedTuple, TypeVar
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy import bake_failures
 from daemon.cluster.policy.revisions import find_current, follows_broken_version, is_known_good, is_recorded_undo
-from daemon.cluster.store import Store
 from daemon.model import steps
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Revert
 from daemon.model.gate import OnAlert
@@ -24,7 +23,7 @@ from daemon.revert.policy import ChosenVersion, decision
 from daemon.revert.policy.facts import RevertFacts
 from daemon.revert.policy.other_writers import repeat_after_conflict
 from daemon.revert.policy.restoration import Restoration
-from daemon.rollback.snapshot import SnapshotBuilder
+from daemon.rollback.context import Task, TaskContext
 from daemon.traffic.controllers import revert_steps
 from daemon.traffic.controllers.kinds import controller_of
 from daemon.traffic.controllers.kinds.flagger import count_early_pods
@@ -206,30 +205,24 @@ async def run_until_ended(
             await asyncio.sleep(_POLL_SECONDS)
 
 
-class RevertTask:
+class RevertTask(Task):
     """Implements ``LeaderTask``."""
 
     name = "revert"
 
     def __init__(
         self,
+        context: TaskContext,
         *,
-        store: Store,
-        snapshots: SnapshotBuilder,
         reverts: configuration.RevertClient,
-        clock: system.Clock,
-        dry_run: bool,
         hold: _Hold,
         report: Callable[[Canary, Sequence[str], str], Awaitable[None]],
     ) -> None:
         """``report`` gets the images of a revert that has begun, and the result of ``Reverter.begin``."""
+        super().__init__(context)
         self._report = report
-        self._store = store
-        self._snapshots = snapshots
         self._reverts = reverts
         self._hold = hold
-        self._clock = clock
-        self._dry_run = dry_run
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)

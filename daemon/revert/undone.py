@@ -5,39 +5,26 @@ from collections.abc import Awaitable, Callable
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy.reverted_version import is_canary_again
-from daemon.cluster.store import Store
-from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Revert
 from daemon.model.field_owner import FieldOwner
 from daemon.model.rollback import UNDONE_REVERT, NewRollback, Trigger
+from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy import returned_revision
 from daemon.rollback.policy.rollback_records import next_record_name
 from daemon.traffic.controllers.kinds import controller_of
-from daemon.util import system
 
 _MAX_AGE = datetime.timedelta(hours=1)
 """A version that returned earlier is history: the record of its page can have been deleted."""
 
 
-class UndoneRevertTask:
+class UndoneRevertTask(Task):
     """Implements ``LeaderTask``."""
 
     name = "undone-revert"
 
-    def __init__(
-        self,
-        *,
-        store: Store,
-        rollbacks: protocols.RollbackClient,
-        find_owner: Callable[[Canary], Awaitable[FieldOwner | None]],
-        clock: system.Clock,
-        dry_run: bool,
-    ) -> None:
-        self._store = store
-        self._rollbacks = rollbacks
+    def __init__(self, context: TaskContext, *, find_owner: Callable[[Canary], Awaitable[FieldOwner | None]]) -> None:
+        super().__init__(context)
         self._find_owner = find_owner
-        self._clock = clock
-        self._dry_run = dry_run
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
@@ -66,7 +53,7 @@ class UndoneRevertTask:
             canary_kind=canary.object_kind,
         )
         leadership.check()
-        await self._store.put_answer(self._rollbacks.create(record))
+        await self._store.put_answer(self._rollback_client.create(record))
         return None
 
     def _find_unhandled(self, canary: Canary) -> tuple[Revert, str] | None:

@@ -10,16 +10,15 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy.revisions import find_current
-from daemon.cluster.store import Store
-from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.controller_failure import ControllerFailure, FailureKind
 from daemon.model.event import Event
 from daemon.model.rollback import NewRollback, Trigger
 from daemon.model.route import is_last_writer
+from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy import evaluation, failure_reason
 from daemon.rollback.policy.rollback_records import next_record_name
-from daemon.util import errors, system
+from daemon.util import errors
 
 _SETTLE_SECONDS = 1.0
 """Until records of other replicas are in the store: the failure can be the result of an alert."""
@@ -29,26 +28,20 @@ _SLOW_RECORD_SECONDS = 60.0
 """If Pullback has caused the failure, the replica that knows why gets this time to store its record."""
 
 
-class ControllerFailureTask:
+class ControllerFailureTask(Task):
     """Implements ``LeaderTask``."""
 
     name = "controller-failure"
 
     def __init__(
         self,
+        context: TaskContext,
         *,
-        store: Store,
-        rollback_client: protocols.RollbackClient,
-        clock: system.Clock,
-        dry_run: bool,
         list_events: Callable[[str, str, str], Awaitable[Sequence[Event]]],
         redact: Callable[[str], str],
     ) -> None:
         """``list_events`` takes the kind, the namespace and the name of an object."""
-        self._store = store
-        self._rollback_client = rollback_client
-        self._clock = clock
-        self._dry_run = dry_run
+        super().__init__(context)
         self._list_events = list_events
         self._redact = redact
         self._waiting_since: dict[CanaryRef, datetime.datetime] = {}

@@ -9,9 +9,8 @@ import contextlib
 import dataclasses
 from typing import Any
 
-from daemon.app import gates
-from daemon.app.dependencies import Dependencies
 from daemon.app.gitops import build_owners
+from daemon.app.task_context import build_task_context
 from daemon.cli import arguments, cluster, gitops, helm_owners
 from daemon.cli.output import terminal
 from daemon.cli.output.terminal import ProgressLine
@@ -23,6 +22,7 @@ from daemon.model import annotations, steps
 from daemon.model.canary import Canary, CanaryRef
 from daemon.oncall.actions import user_actions
 from daemon.release.stage_driver import policy
+from daemon.release.stage_driver.release_end import ReleaseEndTask
 from daemon.revert.clients import KubernetesRevertClient
 from daemon.settings import Settings
 from daemon.traffic.ownership import USER
@@ -171,9 +171,8 @@ async def _request_finish(settings: Settings, client: KubernetesClient, canary: 
 async def _read_progress(settings: Settings, client: KubernetesClient, ref: CanaryRef) -> FinishProgress:
     view = await cluster.read_cluster(settings, client, about=ref)
     canary = cluster.require_canary(view, ref)
-    dependencies = Dependencies(client.clock)
     gate_service = cluster.build_gate_service(view, settings)
-    task = gates.build_finish_task(settings, dependencies, view, client, gate_service)
+    task = ReleaseEndTask(build_task_context(settings, view, client), gate_context=gate_service.context)
     scene = task.build_input(canary)
     return FinishProgress(canary, scene, policy.plan_finish(scene))
 

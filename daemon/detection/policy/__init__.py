@@ -3,31 +3,33 @@
 ``release`` is the entry. ``add`` takes one sample of the counters, and ``judge`` gives the verdict. Each rule reports
 a ``Sign`` with a ``Level``. ``probation`` turns the strongest sign into a hold, a strike or a rollback.
 
+Most modules of this table are in ``requests``. ``find_signs`` in ``requests/comparison`` collects their signs.
+
 =================== ================================ ================================================================
 Rule                Module                           The canary
 =================== ================================ ================================================================
 failures            harm, harm_run                   fails far more requests than stable, in total or on one endpoint
 rare-failures       outcomes, sequential             fails slightly more, which only many requests can show
 clients-give-up     harm                             lets requests hang until their clients leave
-denials             harm, _denials                   answers 401, 403, 404 or a redirect in place of good answers
+denials             harm, denials                    answers 401, 403, 404 or a redirect in place of good answers
 refusals            harm                             refuses most requests, in total or on one endpoint
 only-429            harm                             throttles nearly everybody
 late-answers        harm, durations                  answers some requests seconds later
 extremely-slow      slowness                         is ten times slower on average
 far-slower          slowness, slow_endpoints         is five times slower at the end of its hold
 unanswered-endpoint unanswered                       never answers an endpoint that stable serves
-silence             silence, _silent_canary          completes no request, although its weight means many
+silence             silence, silent_canary           completes no request, although its weight means many
 stuck-requests      availability                     collects requests in progress
 slower              slowness, slow_endpoints         is twice as slow. This hold gives ``far-slower`` its time
 few-answers         availability                     completes too few requests. This hold lets its clients give up
-pods                pods, _first_crash, baseline     crashes, or loses its readiness
+pods                pods/                            crashes, or loses its readiness
 silent-pod          lost_pods                        has a pod that answers neither reads nor users
-no-first-answer     _no_answer                       gets requests, and has answered none
+no-first-answer     no_answer                        gets requests, and has answered none
 untested-endpoint   harm                             has not served an endpoint again that has caused its strike
-earlier-suspicion   _release                         was held by the previous leader
-lost-sight          _lost_sight                      can no longer be read
-outage              _whole_service/analysis          runs while both versions are worse than before the release
-neighbor-outage     _whole_service/neighbors         got more traffic just before another service began to fail
+earlier-suspicion   release                          was held by the previous leader
+lost-sight          lost_sight                       can no longer be read
+outage              whole_service/analysis           runs while both versions are worse than before the release
+neighbor-outage     whole_service/neighbors          got more traffic just before another service began to fail
 =================== ================================ ================================================================
 
 docs/reference/thresholds.md has their numbers. tests/unit/detection/test_rules.py has a release that ends

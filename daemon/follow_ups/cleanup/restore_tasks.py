@@ -3,18 +3,16 @@
 import asyncio
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.store import Store
-from daemon.model import protocols
 from daemon.model.canary import CanaryRef
 from daemon.model.rollback import ConditionType, Rollback
 from daemon.model.route import Route, RouteRef
-from daemon.rollback.live_reader import LiveReader
+from daemon.rollback.context import Task, TaskContext
 
 _QUIET_SECONDS = 1.0
 """Before fields are released. If another client raises the canary's weight again, Pullback writes them again."""
 
 
-class ServiceRestoreTask:
+class ServiceRestoreTask(Task):
     """Restores the selector of a canary Service that was redirected to the stable pods.
 
     With the redirected selector, the next revision would look healthy although it gets no requests.
@@ -22,10 +20,8 @@ class ServiceRestoreTask:
 
     name = "service-restore"
 
-    def __init__(self, *, store: Store, live: LiveReader, fallback_client: protocols.FallbackClient) -> None:
-        self._live = live
-        self._store = store
-        self._fallback_client = fallback_client
+    def __init__(self, context: TaskContext) -> None:
+        super().__init__(context)
         self._redirected: set[CanaryRef] = set()
         """Remembered because a deleted record ends the rollback, too."""
         self._restored: set[tuple[CanaryRef, str]] = set()
@@ -55,7 +51,7 @@ class ServiceRestoreTask:
         return None
 
 
-class OrphanedRedirectTask:
+class OrphanedRedirectTask(Task):
     """Restores a redirected Service that no record explains, such as after a late write or a deletion during a restart.
 
     A rollback whose record cannot be written looks the same. The redirect therefore stays while the canary has a
@@ -64,10 +60,8 @@ class OrphanedRedirectTask:
 
     name = "orphaned-redirect"
 
-    def __init__(self, *, store: Store, live: LiveReader, fallback_client: protocols.FallbackClient) -> None:
-        self._store = store
-        self._live = live
-        self._fallback_client = fallback_client
+    def __init__(self, context: TaskContext) -> None:
+        super().__init__(context)
         self._recorded_revisions: dict[CanaryRef, str] = {}
 
     def concerns(self, ref: CanaryRef) -> bool:
@@ -99,7 +93,7 @@ def _has_fallback(record: Rollback) -> bool:
     return any(condition.type is ConditionType.FALLBACK_APPLIED for condition in record.conditions)
 
 
-class FieldReleaseTask:
+class FieldReleaseTask(Task):
     """Releases the ownership of route fields shortly after Pullback has written them.
 
     Helm 4 and ``kubectl apply --server-side`` fail, in the middle of a deployment, if another manager owns a field. For
@@ -109,10 +103,6 @@ class FieldReleaseTask:
     """
 
     name = "field-release"
-
-    def __init__(self, *, store: Store, routes: protocols.RouteClient) -> None:
-        self._store = store
-        self._routes = routes
 
     def concerns(self, ref: CanaryRef) -> bool:
         return bool(self._find_owned(ref))

@@ -11,17 +11,14 @@ from typing import assert_never
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy import empty_routes, revisions
-from daemon.cluster.record_updater import RecordUpdater
-from daemon.cluster.store import Store
 from daemon.follow_ups.cleanup import policy
-from daemon.model import protocols, steps
+from daemon.model import steps
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Workload
 from daemon.model.field_owner import FieldOwner
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import FINISHED_CLEANUPS, Cleanup, CleanupState, FollowUpState, PausedAutoscaler
 from daemon.model.route import Route, describe_needed_pods
-from daemon.rollback.live_reader import LiveReader
-from daemon.rollback.snapshot import SnapshotBuilder
+from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.zero_proof import describe_paths_to_pods
 from daemon.traffic.controllers import cleanup_steps, early_pass
 from daemon.traffic.controllers.progress_deadline import (
@@ -30,7 +27,7 @@ from daemon.traffic.controllers.progress_deadline import (
     ShortenDeadline,
     plan_orphan_restore,
 )
-from daemon.util import errors, system
+from daemon.util import errors
 
 _MAX_PROBLEM_CHARACTERS = 500
 _MAX_STEPS = 12
@@ -39,33 +36,21 @@ _OBSERVE_SECONDS = 1.0
 """Until the informer shows the result of a scale-down."""
 
 
-class CleanupTask:
+class CleanupTask(Task):
     """Works on the newest rollback of a canary, and on older ones with values that are not restored yet."""
 
     name = "cleanup"
 
     def __init__(
         self,
+        context: TaskContext,
         *,
-        store: Store,
-        live: LiveReader,
-        snapshots: SnapshotBuilder,
-        recorder: RecordUpdater,
-        canaries: protocols.CanaryClient,
-        workloads: protocols.WorkloadClient,
-        clock: system.Clock,
         options: cleanup_steps.CleanupOptions,
         find_owners: Callable[[Canary, Iterable[Route]], Awaitable[list[tuple[Route, FieldOwner]]]],
     ) -> None:
         """``find_owners`` returns the GitOps objects that deploy the weights."""
+        super().__init__(context)
         self._find_owners = find_owners
-        self._store = store
-        self._live = live
-        self._snapshots = snapshots
-        self._recorder = recorder
-        self._canaries = canaries
-        self._workloads = workloads
-        self._clock = clock
         self._options = options
         self._replicas_since: dict[CanaryRef, datetime.datetime] = {}
         """Since when the workload of a failed canary has replicas."""
@@ -326,7 +311,7 @@ class CleanupTask:
         def change(latest: Rollback) -> StatusPatch:
             return StatusPatch() if latest.cleanup == cleanup else StatusPatch(cleanup=cleanup)
 
-        await self._recorder.update(record.canary, record.name, change)
+        await self._rollback_updater.update(record.canary, record.name, change)
 
     async def _record_rejection(self, ref: CanaryRef, name: str, error: errors.Rejected) -> None:
         """The step is retried, because a person can grant the permission. The record shows what is missing."""

@@ -4,12 +4,11 @@ import asyncio
 from typing import Protocol
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.record_updater import RecordUpdater
-from daemon.cluster.store import Store
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import EvidenceRecord
-from daemon.util import errors, system
+from daemon.rollback.context import Task, TaskContext
+from daemon.util import errors
 
 _TIMEOUT_FACTOR = 3.0
 """Redaction and writing can take twice as long as the collection."""
@@ -30,25 +29,15 @@ class EvidenceStore(Protocol):
         ...
 
 
-class EvidenceTask:
+class EvidenceTask(Task):
     """Tries once for each rollback, unless only the write fails."""
 
     name = "evidence"
 
-    def __init__(
-        self,
-        *,
-        store: Store,
-        recorder: RecordUpdater,
-        evidence_store: EvidenceStore,
-        clock: system.Clock,
-        timeout: float,
-    ) -> None:
+    def __init__(self, context: TaskContext, *, evidence_store: EvidenceStore, timeout: float) -> None:
         """``timeout``: seconds for the collection."""
-        self._store = store
-        self._recorder = recorder
+        super().__init__(context)
         self._evidence_store = evidence_store
-        self._clock = clock
         self._timeout = timeout
 
     def concerns(self, ref: CanaryRef) -> bool:
@@ -74,7 +63,7 @@ class EvidenceTask:
             leadership.check()
             evidence = await self._collect(canary, record)
         leadership.check()
-        await self._recorder.update(
+        await self._rollback_updater.update(
             ref, record.name, lambda latest: StatusPatch() if latest.evidence else StatusPatch(evidence=evidence)
         )
 

@@ -13,8 +13,6 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Protocol
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.record_updater import RecordUpdater
-from daemon.cluster.store import Store
 from daemon.follow_ups.gitops import policy
 from daemon.follow_ups.gitops.policy import GitOpsAction
 from daemon.model import git_changes, protocols, steps
@@ -25,9 +23,9 @@ from daemon.model.protocols import Observer
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import GITOPS, FollowUp, FollowUpState
 from daemon.model.route import Route, RouteRef, RouteStatus, describe_needed_pods
-from daemon.rollback.live_reader import LiveReader
+from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy import drift, preconditions
-from daemon.util import errors, system
+from daemon.util import errors
 
 _TASK_NAME = "gitops-follow-up"
 
@@ -59,21 +57,18 @@ class GitOpsOwners(Protocol):
         ...
 
 
-class GitOpsTask:
+class GitOpsTask(Task):
     """Works on the GitOps entries in ``status.followUps``."""
 
     name = _TASK_NAME
 
     def __init__(
         self,
+        context: TaskContext,
         *,
-        store: Store,
-        live: LiveReader,
-        recorder: RecordUpdater,
         owners: GitOpsOwners,
         may_suspend: Callable[[Sequence[CanaryRef]], bool],
         argocd_namespace: str,
-        clock: system.Clock,
         clock_tolerance: float,
         timeout: float,
         give_up_after: float,
@@ -83,13 +78,10 @@ class GitOpsTask:
         ``timeout``: seconds for one attempt. ``give_up_after``: seconds for all attempts to suspend an object. There is
         no limit for resuming it.
         """
-        self._store = store
-        self._recorder = recorder
+        super().__init__(context)
         self._owners = owners
-        self._live = live
         self._may_suspend = may_suspend
         self._argocd_namespace = argocd_namespace
-        self._clock = clock
         self._clock_tolerance = clock_tolerance
         self._timeout = timeout
         self._give_up_after = give_up_after
@@ -304,7 +296,7 @@ class GitOpsTask:
             after = change(before)
             return StatusPatch() if after == before else _replace_entry(latest, after)
 
-        await self._recorder.update(record.canary, record.name, change_record)
+        await self._rollback_updater.update(record.canary, record.name, change_record)
 
 
 def _owner(entry: FollowUp) -> GitOpsOwner:
@@ -326,26 +318,22 @@ def _replace_entry(record: Rollback, entry: FollowUp) -> StatusPatch:
     return StatusPatch(follow_ups=(*others, entry))
 
 
-class DriftRecorder(Observer):
+class DriftRecorder(Task, Observer):
     """Records each GitOps object once, on the replica that has corrected the drift."""
 
     def __init__(
         self,
+        context: TaskContext,
         *,
-        store: Store,
-        recorder: RecordUpdater,
         may_suspend: Callable[[Sequence[CanaryRef]], bool],
         observer: protocols.Observer,
-        clock: system.Clock,
         find_owners: Callable[[Canary, Iterable[Route]], Awaitable[list[tuple[Route, FieldOwner]]]],
     ) -> None:
         """``may_suspend``: whether the settings allow to suspend the object that raises this canary."""
+        super().__init__(context)
         self._find_owners = find_owners
-        self._store = store
-        self._recorder = recorder
         self._may_suspend = may_suspend
         self._observer = observer
-        self._clock = clock
         self._tasks: dict[tuple[str, WeightDrift], asyncio.Task[None]] = {}
 
     def drift_corrected(
@@ -403,7 +391,7 @@ class DriftRecorder(Observer):
         values = await self._describe_values(record.canary, raised)
         by = dataclasses.replace(by, advice=by.advice + values + self._describe_replicas(record.canary))
         try:
-            await self._recorder.update(
+            await self._rollback_updater.update(
                 record.canary, record.name, lambda latest: self._plan_entry(latest, by) or StatusPatch()
             )
         except errors.ExternalError as error:

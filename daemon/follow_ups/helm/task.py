@@ -10,8 +10,6 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Protocol, assert_never
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.record_updater import RecordUpdater
-from daemon.cluster.store import Store
 from daemon.follow_ups.helm import policy
 from daemon.follow_ups.helm.policy import HelmAction
 from daemon.model import steps
@@ -20,8 +18,9 @@ from daemon.model.gitops import HelmRelease, HelmWeightValue, NextHelmRevision
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import FollowUp, FollowUpKind, FollowUpState
 from daemon.model.route import CanaryBackends
+from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy import preconditions
-from daemon.util import errors, system
+from daemon.util import errors
 
 _MAX_READS = 6
 """Of a release in one attempt. Two writes are needed, and other clients can write in between."""
@@ -48,31 +47,27 @@ class HelmReleases(Protocol):
         ...
 
 
-class HelmTask:
+class HelmTask(Task):
     """Works for canaries whose weight is a value of a Helm release."""
 
     name = "helm-follow-up"
 
     def __init__(
         self,
+        context: TaskContext,
         *,
-        store: Store,
-        recorder: RecordUpdater,
         releases: HelmReleases,
         tracked: Mapping[CanaryRef, HelmWeightValue],
-        clock: system.Clock,
         clock_tolerance: float,
         timeout: float,
         give_up_after: float,
         find_revision_without: Callable[[HelmRelease, Sequence[str]], Awaitable[int | None]],
     ) -> None:
         """``timeout``: seconds for one attempt. ``give_up_after``: seconds for all attempts."""
-        self._store = store
-        self._recorder = recorder
+        super().__init__(context)
         self._releases = releases
         self._find_revision_without = find_revision_without
         self._tracked = dict(tracked)
-        self._clock = clock
         self._clock_tolerance = clock_tolerance
         self._timeout = timeout
         self._give_up_after = give_up_after
@@ -202,4 +197,4 @@ class HelmTask:
             others = tuple(one for one in latest.follow_ups if (one.kind, one.name) != (entry.kind, entry.name))
             return StatusPatch() if entry in latest.follow_ups else StatusPatch(follow_ups=(*others, entry))
 
-        await self._recorder.update(record.canary, record.name, change)
+        await self._rollback_updater.update(record.canary, record.name, change)

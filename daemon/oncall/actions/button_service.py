@@ -12,7 +12,6 @@ from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from typing import Protocol
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.record_updater import RevisionUpdater
 from daemon.cluster.store import Store
 from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef
@@ -29,6 +28,7 @@ from daemon.revert import configuration
 from daemon.revert.configuration import RevertClient
 from daemon.revert.policy import ChosenVersion
 from daemon.revert.task import Reverter, run_until_ended
+from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy import messages
 from daemon.rollback.policy.messages import pullback_command
 from daemon.rollback.snapshot import SnapshotBuilder
@@ -405,22 +405,13 @@ def _describe_command(click: Click, record: Rollback | CanaryRevision) -> str:
 # -- the leader task that removes the buttons of an ended approval request
 
 
-class ApprovalRequestTask:
+class ApprovalRequestTask(Task):
     """Removes the buttons of requests in one channel, and shows who has approved. ``GateNoticeTask`` posts them."""
 
-    def __init__(
-        self,
-        *,
-        delivery_queue: DeliveryQueue,
-        store: Store,
-        recorder: RevisionUpdater,
-        clock: system.Clock,
-        severity: Severity,
-    ) -> None:
+    def __init__(self, context: TaskContext, *, delivery_queue: DeliveryQueue, severity: Severity) -> None:
+        super().__init__(context)
         self.name = f"approval requests {delivery_queue.name}"
-        self._notices = RevisionNotices(delivery_queue, recorder)
-        self._store = store
-        self._clock = clock
+        self._notices = RevisionNotices(delivery_queue, context.revision_updater)
         self._severity = severity
 
     def concerns(self, ref: CanaryRef) -> bool:

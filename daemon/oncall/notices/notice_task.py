@@ -12,8 +12,7 @@ import functools
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.record_updater import RecordUpdater, RevisionUpdater
-from daemon.cluster.store import Store
+from daemon.cluster.record_updater import RevisionUpdater
 from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.channel_selector import ChannelSelector
@@ -25,7 +24,7 @@ from daemon.oncall.notices.policy import notice_plan, revision_notices, rollback
 from daemon.oncall.notices.rollback_reader import read_summary
 from daemon.oncall.notices.selection import is_selected
 from daemon.oncall.notices.unstored_deliveries import UnstoredDeliveries
-from daemon.rollback.snapshot import SnapshotBuilder
+from daemon.rollback.context import Task, TaskContext
 from daemon.traffic.limit.restrictions import find_failed_first_checks
 from daemon.util import errors, system
 from daemon.util.concurrency import fencing
@@ -179,28 +178,22 @@ def _replace_state(states: Sequence[DeliveryState], new: DeliveryState) -> tuple
     return *(state for state in states if state.channel != new.channel), new
 
 
-class RollbackNoticeTask:
+class RollbackNoticeTask(Task):
     """Sends the notices of rollbacks to one channel."""
 
     def __init__(
         self,
+        context: TaskContext,
         *,
         delivery_queue: DeliveryQueue,
-        store: Store,
-        snapshots: SnapshotBuilder,
-        recorder: RecordUpdater,
-        clock: system.Clock,
         style: rollback_summary.SummaryOptions,
         drills: bool = False,
         manual_incidents: bool = True,
     ) -> None:
         """``drills``: whether chats get notices of drills. ``manual_incidents``: see ``notice_plan.plan_notices``."""
+        super().__init__(context)
         self.name = f"notice {delivery_queue.name}"
         self._delivery_queue = delivery_queue
-        self._store = store
-        self._snapshots = snapshots
-        self._recorder = recorder
-        self._clock = clock
         self._style = style
         self._drills = drills
         self._manual_incidents = manual_incidents
@@ -283,7 +276,7 @@ class RollbackNoticeTask:
         def change_record(latest: Rollback) -> StatusPatch:
             return StatusPatch(notices=_replace_state(latest.notices, change(self._delivery_state(latest))))
 
-        return self._delivery_state(await self._recorder.update(record.canary, record.name, change_record))
+        return self._delivery_state(await self._rollback_updater.update(record.canary, record.name, change_record))
 
     async def _send(self, record: Rollback, due: Sequence[Notice], leadership: Leadership) -> None:
         ref, name, update = record.canary, record.name, functools.partial(self._update, record)
@@ -337,26 +330,23 @@ class RevisionNotices:
         return record.notice(channel) or DeliveryState(channel, dedup_key)
 
 
-class PromotionNoticeTask:
+class PromotionNoticeTask(Task):
     """Reports to one channel that a revision is the stable version, or that a person must finish its release."""
 
     def __init__(
         self,
+        context: TaskContext,
         *,
         delivery_queue: DeliveryQueue,
-        store: Store,
-        recorder: RevisionUpdater,
-        clock: system.Clock,
         severity: Severity,
         profiles: Mapping[str, GateProfile],
     ) -> None:
+        super().__init__(context)
         self._profiles = profiles
         self.name = f"promotions {delivery_queue.name}"
         self._style = delivery_queue.channel.style
         self._selector = delivery_queue.selector
-        self._notices = RevisionNotices(delivery_queue, recorder)
-        self._store = store
-        self._clock = clock
+        self._notices = RevisionNotices(delivery_queue, context.revision_updater)
         self._severity = severity
 
     def concerns(self, ref: CanaryRef) -> bool:
@@ -398,16 +388,14 @@ class PromotionNoticeTask:
         ]
 
 
-class GateNoticeTask:
+class GateNoticeTask(Task):
     """Reports to one channel that a gate stays closed."""
 
     def __init__(
         self,
+        context: TaskContext,
         *,
         delivery_queue: DeliveryQueue,
-        store: Store,
-        recorder: RevisionUpdater,
-        clock: system.Clock,
         severity: Severity,
         closed_notice_after: float,
         requests_approvals: bool = False,
@@ -417,12 +405,11 @@ class GateNoticeTask:
         ``requests_approvals``: a notice about a missing approval is sent immediately, because the channel has a button
         to approve.
         """
+        super().__init__(context)
         self.name = f"gates {delivery_queue.name}"
         self._style = delivery_queue.channel.style
         self._selector = delivery_queue.selector
-        self._notices = RevisionNotices(delivery_queue, recorder)
-        self._store = store
-        self._clock = clock
+        self._notices = RevisionNotices(delivery_queue, context.revision_updater)
         self._severity = severity
         self._closed_notice_after = closed_notice_after
         self._requests_approvals = requests_approvals

@@ -4,8 +4,6 @@ import datetime
 from collections.abc import Callable, Iterator
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.record_updater import RevisionUpdater
-from daemon.cluster.store import Store
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.limit import TrafficLimit
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, Severity
@@ -15,32 +13,30 @@ from daemon.oncall.notices.policy import alarms
 from daemon.oncall.notices.policy.due import DueNotice, ReleaseFacts
 from daemon.oncall.notices.policy.release_warnings import Finder
 from daemon.oncall.notices.selection import is_selected
-from daemon.util import system
+from daemon.rollback.context import Task, TaskContext
 
 _ASK_AGAIN_SECONDS = 20.0
 """A notice can wait for another canary, whose changes do not start this task."""
 
 
-class WarningTask:
+class WarningTask(Task):
     """Implements ``LeaderTask`` for one kind of notice and one channel. It sends each notice once."""
 
     def __init__(
         self,
+        context: TaskContext,
+        *,
         kind: str,
         find: Finder,
         queue: DeliveryQueue,
-        store: Store,
-        recorder: RevisionUpdater,
-        clock: system.Clock,
         severity: Severity,
         limit: Callable[[Canary], TrafficLimit],
     ) -> None:
+        super().__init__(context)
         self.name = f"{kind} {queue.name}"
         self._find = find
         self._queue = queue
-        self._notices = RevisionNotices(queue, recorder)
-        self._store = store
-        self._clock = clock
+        self._notices = RevisionNotices(queue, context.revision_updater)
         self._severity = severity
         self._limit = limit
         self._since: dict[CanaryRef, dict[tuple[str, str], datetime.datetime]] = {}

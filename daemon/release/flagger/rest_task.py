@@ -3,12 +3,10 @@
 A suspended Flagger asks no gate. So the leader asks in its place, and writes the first weight when the gate opens.
 """
 
-import dataclasses
 import datetime
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.route_writer import RouteWriter
-from daemon.cluster.store import Store
 from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.cause import Cause
@@ -22,11 +20,9 @@ from daemon.release.flagger import first_weight
 from daemon.release.flagger.policy import rest
 from daemon.release.flagger.policy.rest import RestFacts
 from daemon.release.gates.gate_service import GateService
-from daemon.rollback.live_reader import LiveReader
-from daemon.rollback.reconcile_state import ReconcileStates
-from daemon.rollback.snapshot import SnapshotBuilder
+from daemon.rollback.context import Task, TaskContext
 from daemon.traffic.controllers.kinds import controller_of
-from daemon.util import errors, system
+from daemon.util import errors
 
 _PASS_SECONDS = 1.0
 _CONFLICT_SECONDS = 0.2
@@ -37,40 +33,43 @@ _MISSED_INTERVALS = 2
 """Flagger has not accepted a rollback in this time, so it does not reach its webhook."""
 
 
-@dataclasses.dataclass(frozen=True, kw_only=True)
-class RestTask:
+class RestTask(Task):
     """Implements ``LeaderTask``, and the ``GateHandler`` of every replica."""
 
-    store: Store
-    states: ReconcileStates
-    snapshots: SnapshotBuilder
-    live: LiveReader
-    gates: GateService
-    canaries: protocols.FlaggerClient
-    routes: RouteWriter
-    clock: system.Clock
-    observer: protocols.Observer
-    dry_run: bool
-    name: str = "suspension"
-    _next_questions: dict[CanaryRef, datetime.datetime] = dataclasses.field(default_factory=dict, init=False)
-    _lift_times: dict[CanaryRef, datetime.datetime] = dataclasses.field(default_factory=dict, init=False)
-    """After the first weight. A new leader lacks the time, and lifts the suspension at once."""
+    name = "suspension"
+
+    def __init__(
+        self,
+        context: TaskContext,
+        *,
+        gates: GateService,
+        flagger: protocols.FlaggerClient,
+        observer: protocols.Observer,
+    ) -> None:
+        super().__init__(context)
+        self._gates = gates
+        self._flagger = flagger
+        self._observer = observer
+        self._writer = RouteWriter(context.store, context.routes)
+        self._next_questions: dict[CanaryRef, datetime.datetime] = {}
+        self._lift_times: dict[CanaryRef, datetime.datetime] = {}
+        """After the first weight. A new leader lacks the time, and lifts the suspension at once."""
 
     async def answer(self, hook: FlaggerWebhook) -> GateAnswer:
         """Only the replica that Flagger asks knows that the team's webhooks have just passed for this checksum."""
-        answer = await self.gates.answer(hook)
-        canary = self.store.canary(hook.canary)
-        is_refusal = hook.type is WebhookType.CONFIRM_TRAFFIC_INCREASE and not (answer.opened or self.dry_run)
+        answer = await self._gates.answer(hook)
+        canary = self._store.canary(hook.canary)
+        is_refusal = hook.type is WebhookType.CONFIRM_TRAFFIC_INCREASE and not (answer.opened or self._dry_run)
         if is_refusal and canary is not None and hook.checksum == canary.checksum:
             try:
                 if wanted := rest.plan_after_refusal(self._read_facts(canary)):
                     await self._write(canary, wanted)
             except errors.ExternalError as error:
-                self.observer.task_failed(canary.ref, self.name, error)
+                self._observer.task_failed(canary.ref, self.name, error)
         return answer
 
     def concerns(self, ref: CanaryRef) -> bool:
-        canary = self.store.canary(ref)
+        canary = self._store.canary(ref)
         if canary is None or not controller_of(canary).traits.restarts_at_zero or canary.is_drill:
             return False
         present = canary.suspension
@@ -78,12 +77,12 @@ class RestTask:
             return True
         if not rest.is_running(canary):
             return present is not None
-        is_rolled_back = self.snapshots.active_rollback(canary, self.states.get(ref)) is not None
+        is_rolled_back = self._snapshots.active_rollback(canary, self._states.get(ref)) is not None
         is_paused = canary.is_paused or bool(canary.active_alert_pauses)
         return is_rolled_back or is_paused or canary.is_held or canary.is_told_to_fail
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
-        canary = self.store.canary(ref)
+        canary = self._store.canary(ref)
         if canary is None or not self.concerns(ref):
             self._next_questions.pop(ref, None)
             self._lift_times.pop(ref, None)
@@ -95,19 +94,19 @@ class RestTask:
                 # Also if the API server refuses the status. The suspension then keeps the canary at 0%.
                 await self._rest(ref, leadership)
         except errors.Conflict:
-            await self.live.read(ref)
+            await self._live.read(ref)
             return _CONFLICT_SECONDS
         return _PASS_SECONDS
 
     def _read_facts(self, canary: Canary) -> RestFacts:
-        is_due = self.gates.preview(WebhookType.ROLLBACK, canary).opened
-        state = self.states.get(canary.ref)
-        return first_weight.read_facts(self.store, self.snapshots, canary, state, is_failure_due=is_due)
+        is_due = self._gates.preview(WebhookType.ROLLBACK, canary).opened
+        state = self._states.get(canary.ref)
+        return first_weight.read_facts(self._store, self._snapshots, canary, state, is_failure_due=is_due)
 
     async def _read_live(self, ref: CanaryRef) -> RestFacts:
         """Before a write that gives traffic, or lets Flagger give it (invariant 17)."""
-        await self.live.read(ref)
-        if (canary := self.store.canary(ref)) is None:
+        await self._live.read(ref)
+        if (canary := self._store.canary(ref)) is None:
             raise errors.Conflict(f"the canary {ref} has just been removed")
         return self._read_facts(canary)
 
@@ -119,23 +118,23 @@ class RestTask:
             return
         facts = await self._read_live(facts.canary.ref)
         leadership.check()
-        await self.store.put_answer(self.canaries.set_failing(facts.canary, is_failing=self._must_fail(facts)))
+        await self._store.put_answer(self._flagger.set_failing(facts.canary, is_failing=self._must_fail(facts)))
 
     def _must_fail(self, facts: RestFacts) -> bool:
         canary = facts.canary
         if not facts.is_failure_due or WebhookType.ROLLBACK not in canary.webhook_types:
             return facts.is_failure_due
         patience = datetime.timedelta(seconds=_MISSED_INTERVALS * read_interval(canary))
-        starts = (record.started_at for record in self.store.revision_rollbacks(canary) if record.is_active)
-        return any(self.clock.now() - start > patience for start in starts)
+        starts = (record.started_at for record in self._store.revision_rollbacks(canary) if record.is_active)
+        return any(self._clock.now() - start > patience for start in starts)
 
     # -- the suspension
 
     async def _rest(self, ref: CanaryRef, leadership: Leadership) -> None:
-        if (canary := self.store.canary(ref)) is None:
+        if (canary := self._store.canary(ref)) is None:
             return
         facts = self._read_facts(canary)
-        wanted = None if self.dry_run else rest.plan_suspension(facts)
+        wanted = None if self._dry_run else rest.plan_suspension(facts)
         if wanted != canary.suspension:
             leadership.check()
             await self._write(canary, wanted)
@@ -145,17 +144,17 @@ class RestTask:
             facts = await self._read_live(ref)
             if (weight := self._find_strike_weight(facts)) is not None:
                 leadership.check()
-                await first_weight.write(self.routes, facts.canary, weight)
+                await first_weight.write(self._writer, facts.canary, weight)
 
     def _find_strike_weight(self, facts: RestFacts) -> float | None:
         """The first weight, if it is the limit of a strike whose suspension was undone, and the routes lack it."""
-        first, present = rest.find_first_weight(facts), self.snapshots.weight(facts.canary) or 0.0
+        first, present = rest.find_first_weight(facts), self._snapshots.weight(facts.canary) or 0.0
         is_limit = facts.limit.find(Cause.STRIKE) is not None and facts.limit.weight == first
         return first if first is not None and is_limit and not is_same_weight(present, first) else None
 
     async def _continue(self, facts: RestFacts, leadership: Leadership) -> None:
         """Gives the release its first weight when the gate opens, and lets Flagger go on from there."""
-        canary, now = facts.canary, self.clock.now()
+        canary, now = facts.canary, self._clock.now()
         if not facts.is_at_zero:
             if now >= self._lift_times.get(canary.ref, now):
                 await self._lift(canary, leadership)
@@ -168,28 +167,28 @@ class RestTask:
         weight = rest.find_first_weight(facts)
         if weight is not None and facts.limit.blocker is None:
             leadership.check()
-            await first_weight.write(self.routes, facts.canary, weight)
+            await first_weight.write(self._writer, facts.canary, weight)
             self._lift_times[canary.ref] = now + _find_lead(canary)
         if self._read_facts(facts.canary).is_at_zero:
             await self._lift(facts.canary, leadership)
 
     async def _is_gate_open(self, canary: Canary) -> bool:
         """Each change of the canary starts a pass, and each answer changes its record. So questions keep a distance."""
-        now = self.clock.now()
+        now = self._clock.now()
         if now < self._next_questions.get(canary.ref, now):
             return False
         self._next_questions[canary.ref] = now + _ASK_INTERVAL
         hook = FlaggerWebhook(WebhookType.CONFIRM_TRAFFIC_INCREASE, canary.ref, canary.phase, canary.checksum, {})
-        return (await self.gates.answer(hook)).opened
+        return (await self._gates.answer(hook)).opened
 
     async def _lift(self, canary: Canary, leadership: Leadership) -> None:
         leadership.check()
         await self._write(canary, canary.suspension and rest.lift(canary.suspension))
 
     async def _write(self, canary: Canary, wanted: Suspension | None) -> None:
-        written = await self.store.put_answer(self.canaries.suspend(canary, wanted))
+        written = await self._store.put_answer(self._flagger.suspend(canary, wanted))
         if written.is_resting != canary.is_resting:
-            self.observer.hold_changed(canary.ref, "Flagger rests" if written.is_resting else "Flagger runs again")
+            self._observer.hold_changed(canary.ref, "Flagger rests" if written.is_resting else "Flagger runs again")
 
 
 def _find_lead(canary: Canary) -> datetime.timedelta:

@@ -1,39 +1,44 @@
 """Makes the writes of ``policy.upkeep``."""
 
-import dataclasses
 from collections.abc import Awaitable, Callable
 
 from daemon.cluster.leader.election import Leadership
-from daemon.cluster.store import Store
 from daemon.model import annotations, protocols, webhook_copy
 from daemon.model.canary import Canary, CanaryRef
 from daemon.release.flagger.policy import upkeep
 from daemon.release.flagger.policy.upkeep import Step, Upkeep
-from daemon.rollback.live_reader import LiveReader
+from daemon.rollback.context import Task, TaskContext
 from daemon.util import errors
 
 _CONFLICT_SECONDS = 0.2
 
 
-@dataclasses.dataclass(frozen=True, kw_only=True)
-class UpkeepTask:
+class UpkeepTask(Task):
     """Implements ``LeaderTask``. ``report`` tells people that a tool keeps removing the webhooks."""
 
-    store: Store
-    live: LiveReader
-    canaries: protocols.FlaggerClient
-    annotate: Callable[[Canary, dict[str, str | None]], Awaitable[Canary]]
-    is_protected: Callable[[Canary], bool]
-    report: Callable[[Canary], Awaitable[None]]
-    observer: protocols.Observer
-    name: str = "webhooks"
+    name = "webhooks"
+
+    def __init__(
+        self,
+        context: TaskContext,
+        *,
+        flagger: protocols.FlaggerClient,
+        is_protected: Callable[[Canary], bool],
+        report: Callable[[Canary], Awaitable[None]],
+        observer: protocols.Observer,
+    ) -> None:
+        super().__init__(context)
+        self._flagger = flagger
+        self._is_protected = is_protected
+        self._report = report
+        self._observer = observer
 
     def concerns(self, ref: CanaryRef) -> bool:
-        canary = self.store.canary(ref)
+        canary = self._store.canary(ref)
         return canary is not None and (canary.owns_settings or self._plan(canary) is not None)
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
-        if (canary := self.store.canary(ref)) is None:
+        if (canary := self._store.canary(ref)) is None:
             return None
         leadership.check()
         try:
@@ -41,24 +46,24 @@ class UpkeepTask:
                 await self._apply(canary, planned)
             elif canary.owns_settings:
                 # A process can have ended between its write and the release of the fields.
-                await self.store.put_answer(self.canaries.release_fields(ref))
+                await self._store.put_answer(self._flagger.release_fields(ref))
         except errors.Conflict:
-            await self.live.read(ref)
+            await self._live.read(ref)
             return _CONFLICT_SECONDS
         return None
 
     def _plan(self, canary: Canary) -> Upkeep | None:
-        return None if canary.deleting else upkeep.plan(canary, is_protected=self.is_protected(canary))
+        return None if canary.deleting else upkeep.plan(canary, is_protected=self._is_protected(canary))
 
     async def _apply(self, canary: Canary, planned: Upkeep) -> None:
         if planned.step is Step.END:
             # The evidence would still say that somebody expects a protection.
             ended = dict.fromkeys((webhook_copy.ANNOTATION, annotations.PROTECTION))
-            await self.store.put_answer(self.annotate(canary, ended))
+            await self._store.put_answer(self._canaries.annotate(canary, ended))
             return
         restores = planned.step is Step.RESTORE
-        written = await self.store.put_answer(self.canaries.keep_webhooks(canary, planned.copy, restores=restores))
+        written = await self._store.put_answer(self._flagger.keep_webhooks(canary, planned.copy, restores=restores))
         if restores:
-            self.observer.webhooks_restored(canary.ref)
+            self._observer.webhooks_restored(canary.ref)
         elif planned.step is Step.REPORT:
-            await self.report(written)
+            await self._report(written)

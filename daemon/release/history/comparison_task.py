@@ -8,14 +8,12 @@ from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy import bake_failures
 from daemon.cluster.policy.revisions import find_current
 from daemon.cluster.policy.verdicts import read_verdict
-from daemon.cluster.record_updater import RevisionUpdater
-from daemon.cluster.store import Store
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.comparison import WRITE_SECONDS, Period, StoredComparison, read_comparison
 from daemon.model.measurements import NO_COUNTERS, RequestCounters
 from daemon.model.revision import CanaryRevision
 from daemon.release.history.policy import comparison
-from daemon.util import system
+from daemon.rollback.context import Task, TaskContext
 
 Totals = tuple[RequestCounters, RequestCounters]
 """Of the canary and of stable."""
@@ -60,22 +58,14 @@ class _Recording:
         return StoredComparison(self.record.attempt, rows, self.course, final or self.is_bake).dump()
 
 
-class ComparisonTask:
+class ComparisonTask(Task):
     """Implements ``LeaderTask``. ``read_totals`` returns None for a canary that is not measured."""
 
     name = "comparison"
 
-    def __init__(
-        self,
-        store: Store,
-        read_totals: Callable[[Canary], Totals | None],
-        updater: RevisionUpdater,
-        clock: system.Clock,
-    ) -> None:
-        self._store = store
+    def __init__(self, context: TaskContext, *, read_totals: Callable[[Canary], Totals | None]) -> None:
+        super().__init__(context)
         self._read_totals = read_totals
-        self._updater = updater
-        self._clock = clock
         self._recordings: dict[CanaryRef, _Recording] = {}
         self._leadership: Leadership | None = None
 
@@ -128,7 +118,7 @@ class ComparisonTask:
         if recording.course and any(one.name == name for one in self._store.revisions(ref)):
             text, recording.written_at = recording.dump(final=final), self._clock.now().timestamp()
             leadership.check()
-            await self._updater.update(ref, name, lambda record: dataclasses.replace(record, comparison=text))
+            await self._revision_updater.update(ref, name, lambda record: dataclasses.replace(record, comparison=text))
 
     def _is_baking(self, canary: Canary) -> bool:
         """Flagger's promotion counts too, because a page can come before its end."""

@@ -13,8 +13,6 @@ from typing import Protocol
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy.new_pods import NewPods, find_new_pods
-from daemon.cluster.record_updater import RevisionUpdater
-from daemon.cluster.store import Store
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.event import Event
 from daemon.model.pod_start import PodStart, StartCause
@@ -22,7 +20,8 @@ from daemon.model.resources import PODS
 from daemon.model.revision import CanaryRevision, EntryKind, TimelineEntry
 from daemon.release.pod_start import policy
 from daemon.release.pod_start.policy import Finding, Json
-from daemon.util import errors, system
+from daemon.rollback.context import Task, TaskContext
+from daemon.util import errors
 
 _READ_SECONDS = 10.0
 """Before the first read of a release's pods, and between two reads."""
@@ -47,30 +46,26 @@ class PodKeeper(Protocol):
         ...
 
 
-class PodStartTask:
+class PodStartTask(Task):
     """Implements ``LeaderTask``."""
 
     name = "pod-start"
 
     def __init__(
         self,
+        context: TaskContext,
         *,
-        store: Store,
         reader: PodReader,
         keeper: PodKeeper,
-        updater: RevisionUpdater,
         add_entry: Callable[[CanaryRef, str, TimelineEntry], None],
         redact: Callable[[str], str],
-        clock: system.Clock,
     ) -> None:
         """``add_entry`` adds to the record of a pod template, and creates that record if necessary."""
-        self._store = store
+        super().__init__(context)
         self._reader = reader
         self._keeper = keeper
-        self._updater = updater
         self._add_entry = add_entry
         self._redact = redact
-        self._clock = clock
         self._waiting_since: dict[CanaryRef, datetime.datetime] = {}
 
     def concerns(self, ref: CanaryRef) -> bool:
@@ -171,4 +166,4 @@ class PodStartTask:
             return dataclasses.replace(record, pod_start=start) if is_same_analysis else record
 
         leadership.check()
-        await self._updater.update(known.canary, known.name, change)
+        await self._revision_updater.update(known.canary, known.name, change)

@@ -8,17 +8,13 @@ import dataclasses
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy import revisions
-from daemon.cluster.record_updater import RevisionUpdater
-from daemon.cluster.store import Store
-from daemon.model import protocols, steps
+from daemon.model import steps
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.revision import CanaryRevision, Finish
 from daemon.model.route import describe_needed_pods
 from daemon.release.gates.gate_context import GateContext
 from daemon.release.stage_driver import policy
-from daemon.rollback.live_reader import LiveReader
-from daemon.rollback.snapshot import SnapshotBuilder
-from daemon.util import system
+from daemon.rollback.context import Task, TaskContext
 
 _STEP_SECONDS = 2.0
 """Between two steps."""
@@ -26,31 +22,14 @@ _IDLE_SECONDS = 10.0
 """Between two checks while there is nothing to do."""
 
 
-class ReleaseEndTask:
+class ReleaseEndTask(Task):
     """Implements ``LeaderTask``."""
 
     name = "finish"
 
-    def __init__(
-        self,
-        *,
-        store: Store,
-        snapshots: SnapshotBuilder,
-        context: GateContext,
-        live: LiveReader,
-        recorder: RevisionUpdater,
-        workloads: protocols.WorkloadClient,
-        clock: system.Clock,
-        dry_run: bool,
-    ) -> None:
-        self._store = store
-        self._snapshots = snapshots
-        self._context = context
-        self._live = live
-        self._recorder = recorder
-        self._workloads = workloads
-        self._clock = clock
-        self._dry_run = dry_run
+    def __init__(self, context: TaskContext, *, gate_context: GateContext) -> None:
+        super().__init__(context)
+        self._gate_context = gate_context
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
@@ -99,9 +78,9 @@ class ReleaseEndTask:
             record=revisions.find_current(self._store.revisions(canary.ref), canary),
             finished=self._find_finished(canary),
             needed_pods=describe_needed_pods(self._snapshots.route_statuses(canary)),
-            rollback=self._context.active_rollback(canary),
-            fresh=self._context.is_current(canary),
-            keeps_opt_in_closed=self._context.limit(canary).keeps_opt_in_closed,
+            rollback=self._gate_context.active_rollback(canary),
+            fresh=self._gate_context.is_current(canary),
+            keeps_opt_in_closed=self._gate_context.limit(canary).keeps_opt_in_closed,
         )
 
     def _find_finished(self, canary: Canary) -> CanaryRevision | None:
@@ -115,7 +94,7 @@ class ReleaseEndTask:
         def change(latest: CanaryRevision) -> CanaryRevision:
             return dataclasses.replace(latest, finish=latest.finish or Finish(self._clock.now()))
 
-        await self._recorder.update(canary.ref, record.name, change)
+        await self._revision_updater.update(canary.ref, record.name, change)
 
     async def _record_replicas(self, record: CanaryRevision, replicas: int) -> None:
         def change(latest: CanaryRevision) -> CanaryRevision:
@@ -123,8 +102,10 @@ class ReleaseEndTask:
                 return latest
             return dataclasses.replace(latest, finish=dataclasses.replace(latest.finish, scaled_from=replicas))
 
-        await self._recorder.update(record.canary, record.name, change)
+        await self._revision_updater.update(record.canary, record.name, change)
 
     async def restore_routes(self, canary: Canary, finished: CanaryRevision) -> None:
         """Without ``finish`` in the record, its closed rules can open."""
-        await self._recorder.update(canary.ref, finished.name, lambda one: dataclasses.replace(one, finish=None))
+        await self._revision_updater.update(
+            canary.ref, finished.name, lambda one: dataclasses.replace(one, finish=None)
+        )

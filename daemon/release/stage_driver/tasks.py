@@ -10,8 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.route_writer import RouteWriter
-from daemon.cluster.store import Store
-from daemon.model import protocols, steps
+from daemon.model import steps
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.field_owner import MANAGERS, FieldOwner
@@ -34,13 +33,11 @@ from daemon.release.stage_driver.policy import (
     StageInput,
     StartRollback,
 )
-from daemon.rollback.live_reader import LiveReader
+from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy.rollback_records import next_record_name
-from daemon.rollback.reconcile_state import ReconcileStates
 from daemon.rollback.rollback_start import start_rollback
-from daemon.rollback.snapshot import SnapshotBuilder
 from daemon.traffic.routing import routes
-from daemon.util import errors, system
+from daemon.util import errors
 from daemon.util.concurrency.ranks import Rank
 
 STAGE_DRIVER = "pullback stage driver"
@@ -58,41 +55,26 @@ class StageDriverTiming:
     failure_threshold: int = 3
 
 
-class StageDriver:
+class StageDriver(Task):
     """Implements ``LeaderTask``."""
 
     name = "stage-driver"
 
     def __init__(
         self,
+        context: TaskContext,
         *,
-        store: Store,
-        snapshots: SnapshotBuilder,
         gates: GateService,
-        live: LiveReader,
-        routes: protocols.RouteClient,
-        canaries: protocols.CanaryClient,
-        rollback_client: protocols.RollbackClient,
         revision_recorder: RevisionRecorder,
-        clock: system.Clock,
-        dry_run: bool,
         timing: StageDriverTiming,
-        states: ReconcileStates,
         find_owners: Callable[[Canary, Iterable[Route]], Awaitable[list[tuple[Route, FieldOwner]]]],
     ) -> None:
-        self._states = states
+        super().__init__(context)
         self._find_owners = find_owners
-        self._store = store
-        self._snapshots = snapshots
         self._gates = gates
-        self._live = live
-        self._context = gates.context
-        self._writer = RouteWriter(store, routes)
-        self._canaries = canaries
-        self._rollback_client = rollback_client
+        self._gate_context = gates.context
+        self._writer = RouteWriter(context.store, context.routes)
         self._revision_recorder = revision_recorder
-        self._clock = clock
-        self._dry_run = dry_run
         self._timing = timing
         self._failures: dict[CanaryRef, CheckFailures] = {}
         """A restart resets the count. The rollback then comes later, never earlier."""
@@ -138,7 +120,7 @@ class StageDriver:
             case steps.Wait(seconds=float(seconds)):
                 return seconds
             case steps.Wait():
-                if self._context.is_current(canary) and not canary.stage_driven:
+                if self._gate_context.is_current(canary) and not canary.stage_driven:
                     return None  # the next change of the canary starts this task again
         failures = self._find_failures(canary, weight)
         pause = policy.find_pause(state, self._timing.interval, self._clock.now())
@@ -159,7 +141,11 @@ class StageDriver:
     def _is_within_limit(self, ref: CanaryRef, weight: float) -> bool:
         """The weight that an ended restriction has kept must be gone, or the next restriction would return to it."""
         canary = self._store.canary(ref)
-        return canary is not None and canary.paused_weight is None and self._context.limit(canary).permits_stage(weight)
+        return (
+            canary is not None
+            and canary.paused_weight is None
+            and self._gate_context.limit(canary).permits_stage(weight)
+        )
 
     async def _plan(self, state: StageInput, leadership: Leadership) -> policy.NextStep:
         """The end of a request needs a live read (invariant 17). For an increase, the gate takes it."""
@@ -185,26 +171,26 @@ class StageDriver:
         return now - since < policy.RECORD_PATIENCE
 
     def _has_lost_opt_in(self, canary: Canary) -> bool:
-        record = self._context.record(canary)
+        record = self._gate_context.record(canary)
         is_closed = all(status.at_zero for status in self._snapshots.route_statuses(canary))
         return is_closed and record is not None and bool(record.opt_in_rules) and not record.closed_rules
 
     def _gates_with_checks(self, canary: Canary) -> frozenset[WebhookType]:
-        profile = self._context.profile(canary)
+        profile = self._gate_context.profile(canary)
         return frozenset(kind for kind in (*ACCEPTANCE_GATES, WebhookType.ROLLOUT) if check_names(kind, profile))
 
     def _build_input(self, canary: Canary, weight: float | None, leadership: Leadership) -> StageInput:
         failures = self._find_failures(canary, weight)
-        record, stable = self._context.record(canary), self._store.reachable_stable(canary)
+        record, stable = self._gate_context.record(canary), self._store.reachable_stable(canary)
         workload = self._store.workload(canary)
         state = StageInput(
             canary=canary,
             weight=weight,
-            profile=self._context.profile(canary),
+            profile=self._gate_context.profile(canary),
             record=record,
-            rollback=self._context.active_rollback(canary),
+            rollback=self._gate_context.active_rollback(canary),
             workload=workload,
-            fresh=not self._awaits_record(canary, weight) and self._context.is_current(canary),
+            fresh=not self._awaits_record(canary, weight) and self._gate_context.is_current(canary),
             failed=failures.describe(self._timing.failure_threshold),
             checked=self._gates_with_checks(canary),
             accepted=self._accepted_gates(canary),
@@ -228,7 +214,7 @@ class StageDriver:
 
     def _accepted_gates(self, canary: Canary) -> frozenset[WebhookType]:
         """Returns the acceptance gates that have opened, from the record and from memory if there is no record yet."""
-        record, known = self._context.record(canary), self._accepted.get(canary.ref)
+        record, known = self._gate_context.record(canary), self._accepted.get(canary.ref)
         recorded = [record.gate(kind) for kind in ACCEPTANCE_GATES] if record is not None else []
         opened = frozenset(WebhookType(gate.hook) for gate in recorded if gate is not None and gate.opened)
         return opened | (known[1] if known is not None and known[0] == canary.revision else frozenset())
@@ -283,7 +269,11 @@ class StageDriver:
         Raises Conflict if a route has changed.
         """
         latest = self._store.canary(canary.ref)
-        if latest is None or latest.revision != canary.revision or self._context.active_rollback(latest) is not None:
+        if (
+            latest is None
+            or latest.revision != canary.revision
+            or self._gate_context.active_rollback(latest) is not None
+        ):
             return
         if self._snapshots.weight(latest) != expected or self._store.has_updates(latest.workload_namespace):
             return

@@ -29,5 +29,5 @@ An example for a Rollout, with the newest entry first:
     v3 gets all requests in one pass      v3, v2 (an undo), v2+3fa1c2, v2              --to v2
 
 An entry without an analysis gets its record and its bake from ``release.history``.
-``revert._inferred`` adds the entries that the log lacks, from records and ReplicaSets.
+``revert.policy.inferred`` adds the entries that the log lacks, from records and ReplicaSets.
 """

@@ -14,8 +14,6 @@ from msgspec.structs import replace
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy.earlier_versions import find_latest
-from daemon.cluster.store import Store
-from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.revision import CONFIGURATION_PREFIX, CanaryRevision, NewRevision, PodTemplate, RevisionPhase
 from daemon.model.rollback_status import shorten_name
@@ -23,8 +21,9 @@ from daemon.revert.stable_log.policy import obstacles
 from daemon.revert.stable_log.policy.content import ConfigMap
 from daemon.revert.stable_log.policy.observation import Observation, as_replica_set_has_it
 from daemon.revert.stable_log.policy.updates import SECOND_LOOK, HistoryUpdate
+from daemon.rollback.context import Task, TaskContext
 from daemon.traffic.controllers.kinds import controller_of
-from daemon.util import errors, system
+from daemon.util import errors
 
 _READ_INTERVAL = datetime.timedelta(minutes=1)
 """Pullback watches no ConfigMaps. A release or a rollback causes a read at once."""
@@ -56,35 +55,33 @@ class _LastRead(NamedTuple):
     templates: Sequence[PodTemplate]
 
 
-@dataclasses.dataclass(slots=True, kw_only=True)
-class ConfigurationTask:
+class ConfigurationTask(Task):
     """Implements ``LeaderTask``."""
 
     name = "configuration"
 
-    store: Store
-    client: ConfigClient
-    revisions: protocols.RevisionClient
-    is_protected: Callable[[Canary], bool]
-    clock: system.Clock
-    _last_reads: dict[CanaryRef, _LastRead] = dataclasses.field(default_factory=dict, init=False)
+    def __init__(self, context: TaskContext, *, client: ConfigClient, is_protected: Callable[[Canary], bool]) -> None:
+        super().__init__(context)
+        self._client = client
+        self._is_protected = is_protected
+        self._last_reads: dict[CanaryRef, _LastRead] = {}
 
     def concerns(self, ref: CanaryRef) -> bool:
-        if self.store.configuration_records(ref):
+        if self._store.configuration_records(ref):
             return True
-        canary = self.store.canary(ref)
+        canary = self._store.canary(ref)
         return canary is not None and self._may_keep(canary)
 
     def _may_keep(self, canary: Canary) -> bool:
         """People who may read the namespace of the record may not read the ConfigMaps of another one (invariant 11)."""
-        return canary.workload_namespace == canary.ref.namespace and self.is_protected(canary)
+        return canary.workload_namespace == canary.ref.namespace and self._is_protected(canary)
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
-        canary, last = self.store.canary(ref), self._last_reads.pop(ref, None)
+        canary, last = self._store.canary(ref), self._last_reads.pop(ref, None)
         if canary is None:
             return None
         if not self._may_keep(canary):
-            await self._delete(self.store.configuration_records(ref), leadership)  # they would become outdated
+            await self._delete(self._store.configuration_records(ref), leadership)  # they would become outdated
             return None
         observed = self._observe(canary)
         if observed is None:
@@ -94,24 +91,24 @@ class ConfigurationTask:
             templates = await self._read_template(observed.canary, last.templates if last is not None else ())
             update = HistoryUpdate(observed.canary.configuration, await self._read(observed, templates))
             update.run()
-            await self._store(update, leadership)
+            await self._store_update(update, leadership)
             last = _LastRead(state, observed.now + _choose_interval(update), templates)
         self._last_reads[ref] = last
         return (last.next_at - observed.now).total_seconds()
 
     def _observe(self, canary: Canary) -> Observation | None:
-        stable = self.store.stable_workload(canary)
-        workload = self.store.workload(canary) or (None if canary.has_controller else stable)
+        stable = self._store.stable_workload(canary)
+        workload = self._store.workload(canary) or (None if canary.has_controller else stable)
         if workload is None or canary.deleting:
             return None
-        active = (record for record in self.store.revision_rollbacks(canary) if record.is_active)
+        active = (record for record in self._store.revision_rollbacks(canary) if record.is_active)
         is_rolled_back = any(record.timeline.zeroed_at for record in active)
-        return Observation(self.clock.now(), canary, workload, stable, is_rolled_back)
+        return Observation(self._clock.now(), canary, workload, stable, is_rolled_back)
 
     async def _read_template(self, canary: Canary, known: Sequence[PodTemplate]) -> Sequence[PodTemplate]:
         """That of a Rollout's revision. One read is enough, because a ReplicaSet keeps its template."""
         if controller_of(canary).traits.revision_label and all(old.revision != canary.revision for old in known):
-            known = await self.client.list_templates(canary)
+            known = await self._client.list_templates(canary)
         return [template for template in known if template.revision == canary.revision]
 
     async def _read(self, observed: Observation, templates: Sequence[PodTemplate]) -> Observation:
@@ -121,7 +118,7 @@ class ConfigurationTask:
         names = [*workload.config_sources.config_maps, *history.stable_names]
         if stable is not None and not canary.has_controller:
             names += stable.config_sources.config_maps
-        config_maps = await self.client.read(namespace, names)
+        config_maps = await self._client.read(namespace, names)
 
         # Between releases, only a difference from stable, or from a leftover, needs the earlier content.
         compared = {change.after for change in history.left_changes}
@@ -130,40 +127,40 @@ class ConfigurationTask:
             compared.update(history.previous.version.config_maps.values())  # the release can be its return
         compared -= {config_map.digest for config_map in config_maps.values()}
         wanted = {digest: name for digest, name in history.copies.items() if digest in compared}
-        copies = await self.client.read_copies(namespace, wanted)
+        copies = await self._client.read_copies(namespace, wanted)
 
         pod_starts = None
         if history.leftover is not None and stable is not None and stable.selector:
             with contextlib.suppress(errors.ExternalError):
-                pod_starts = await self.client.read_pod_starts(stable)
+                pod_starts = await self._client.read_pod_starts(stable)
         return dataclasses.replace(
             observed, workload=workload, config_maps=config_maps, copies=copies, pod_starts=pod_starts
         )
 
-    async def _store(self, update: HistoryUpdate, leadership: Leadership) -> None:
+    async def _store_update(self, update: HistoryUpdate, leadership: Leadership) -> None:
         """The digests come first, because a page needs them, and a quota can refuse the copies."""
         canary, needed = update.observed.canary, update.history.digests
         copies = {digest: name for digest, name in update.history.copies.items() if digest in needed}
         missing = sorted((needed - copies.keys()) & update.contents.keys())
-        records = self.store.configuration_records(canary.ref)
+        records = self._store.configuration_records(canary.ref)
         record = find_latest(records)
         if record is None or (missing and _owns_copy(record, canary.configuration.copies)):
             leadership.check()
-            record = await self.store.put_answer(self.revisions.create(_plan_record(canary, records)))
+            record = await self._store.put_answer(self._revision_client.create(_plan_record(canary, records)))
         record = await self._write(record, update, copies, leadership)
 
         for digest in missing:
             leadership.check()
             name = _name_copy(record, digest)
             try:
-                await self.client.keep(record, name, update.contents[digest])
+                await self._client.keep(record, name, update.contents[digest])
             except (errors.Rejected, errors.AdmissionFailed):
                 update.history = replace(update.history, is_copy_refused=True)
                 await self._write(record, update, copies, leadership)
                 raise
             copies = copies | {digest: name}
             record = await self._write(record, update, copies, leadership)
-        older = (old for old in self.store.configuration_records(canary.ref) if old.generation < record.generation)
+        older = (old for old in self._store.configuration_records(canary.ref) if old.generation < record.generation)
         await self._delete([old for old in older if not _owns_copy(old, copies)], leadership)
 
     async def _write(
@@ -181,20 +178,20 @@ class ConfigurationTask:
             return record
         leadership.check()
         after = dataclasses.replace(record, phase=RevisionPhase.CONFIGURATION, configuration=history)
-        return await self.store.put_answer(self.revisions.update_status(record, after))
+        return await self._store.put_answer(self._revision_client.update_status(record, after))
 
     def _list_other_workloads(self, canary: Canary) -> list[Workload]:
         """The Deployments and Rollouts of its namespace."""
         namespace, own = canary.workload_namespace, {canary.workload, canary.stable_workload}
-        rollouts = (other.own_workload for other in self.store.canaries() if other.ref.namespace == namespace)
-        workloads = (*self.store.workloads(namespace).values(), *filter(None, rollouts))
+        rollouts = (other.own_workload for other in self._store.canaries() if other.ref.namespace == namespace)
+        workloads = (*self._store.workloads(namespace).values(), *filter(None, rollouts))
         return [workload for workload in workloads if workload.name not in own]
 
     async def _delete(self, records: Iterable[CanaryRevision], leadership: Leadership) -> None:
         for record in records:
             leadership.check()
             with contextlib.suppress(errors.NotFound):
-                await self.revisions.delete(record)
+                await self._revision_client.delete(record)
 
 
 def _summarize(observed: Observation) -> tuple[object, ...]:

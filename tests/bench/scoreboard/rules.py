@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import sys
 from unittest import mock
 
 from daemon.detection.policy.requests import comparison
@@ -20,5 +21,11 @@ def switched_off(rule):
     if rule == RuleName.SILENCE:
         # These conclude from a silence after its strike.
         finders |= dict.fromkeys(("describe_waits", "describe_lasting_silence"), lambda *_: "")
-    with mock.patch.multiple(comparison, **finders):
+    originals = {name: getattr(comparison, name) for name in finders}
+    with contextlib.ExitStack() as patches:
+        # Each module that has imported such a function has its own name for it.
+        for module in [module for name, module in sys.modules.items() if name.startswith("daemon.detection.")]:
+            for name in finders:
+                if getattr(module, name, None) is originals[name]:
+                    patches.enter_context(mock.patch.object(module, name, finders[name]))
         yield

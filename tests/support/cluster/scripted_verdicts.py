@@ -15,11 +15,11 @@ class ScriptedVerdicts:
 
     def __init__(self, monkeypatch):
         self._verdicts, self._stores = {}, []
-        monkeypatch.setattr("daemon.app.runtime.LimitTask", self._build_task)
+        monkeypatch.setattr("daemon.app.leader_tasks.LimitTask", self._build_task)
 
-    def _build_task(self, **parts):
-        self._stores.append((parts["store"], contextvars.copy_context()))
-        return LimitTask(**parts | {"monitor": self})
+    def _build_task(self, context, **parts):
+        self._stores.append((context.store, contextvars.copy_context()))
+        return LimitTask(context, **parts | {"monitor": self})
 
     def set(self, namespace, verdict):
         self._verdicts[namespace] = verdict

@@ -13,6 +13,7 @@ from daemon.model.rollback import Rollback, RollbackPhase, Trigger
 from daemon.rollback.reconcile_state import ReconcileStates
 from daemon.util import errors
 from tests.support.builders import samples
+from tests.support.builders.task_context import task_context
 
 _COMPLETED = dataclasses.replace(
     samples.record(RollbackPhase.COMPLETED), trigger=Trigger.DETECTION, revision=samples.canary().revision
@@ -25,7 +26,8 @@ def _task(records: list[Rollback], *, dry_run: bool = False) -> DetectionTask:
     monitor: Any = SimpleNamespace(finding=lambda _: found, profile=lambda _: SimpleNamespace(acts=True))
     unused: Any = None
     return DetectionTask(
-        store=store, states=ReconcileStates(), monitor=monitor, rollback_client=unused, clock=unused, dry_run=dry_run
+        task_context(store=store, states=ReconcileStates(), rollback_client=unused, clock=unused, dry_run=dry_run),
+        monitor=monitor,
     )
 
 
@@ -50,12 +52,14 @@ async def test_a_finding_starts_a_pass_although_its_record_is_refused(dry_run):
     canary, states = samples.canary(), ReconcileStates()
     store = Mock(canary=lambda _: canary, records=lambda _: [], put_answer=lambda write: write)
     task = DetectionTask(
-        store=store,
+        task_context(
+            store=store,
+            rollback_client=Mock(create=AsyncMock(side_effect=errors.Rejected("exceeded quota"))),
+            clock=Mock(now=lambda: samples.after(0)),
+            dry_run=dry_run,
+            states=states,
+        ),
         monitor=Mock(finding=lambda _: RequestFinding("18 of 240 requests failed", is_latency=False)),
-        rollback_client=Mock(create=AsyncMock(side_effect=errors.Rejected("exceeded quota"))),
-        clock=Mock(now=lambda: samples.after(0)),
-        dry_run=dry_run,
-        states=states,
     )
 
     with pytest.raises(errors.Rejected):

@@ -11,6 +11,7 @@ from daemon.model.gate import OnAlert, PromotionPolicy
 from daemon.model.rollback import OLDER_TROUBLE, Trigger
 from daemon.revert.task import RevertTask
 from tests.support.builders import samples
+from tests.support.builders.task_context import task_context
 
 
 @pytest.mark.parametrize(("cause", "reverts"), [("a dependency can be the cause", True), (OLDER_TROUBLE, False)])
@@ -22,11 +23,8 @@ def test_a_fix_is_not_reverted_to_the_version_that_failed_before_it(cause, rever
     )
     snapshots = mock.Mock(promotion_policy=lambda _: PromotionPolicy(on_alert=OnAlert.REVERT))
     task = RevertTask(
-        store=store,
-        snapshots=snapshots,
+        task_context(store=store, snapshots=snapshots, clock=None, dry_run=False),
         reverts=None,
-        clock=None,
-        dry_run=False,
         hold=contextlib.nullcontext,
         report=mock.AsyncMock(),
     )

@@ -15,6 +15,7 @@ from daemon.model.gate import OnAlert, PromotionPolicy
 from daemon.model.rollback import Trigger
 from daemon.revert.task import RevertTask
 from tests.support.builders import samples
+from tests.support.builders.task_context import task_context
 from tests.support.traffic.monitored_release import MonitoredRelease
 
 
@@ -59,11 +60,8 @@ def starts_revert(release):
     )
     snapshots = mock.Mock(promotion_policy=lambda _: PromotionPolicy(on_alert=OnAlert.REVERT))
     return RevertTask(
-        store=store,
-        snapshots=snapshots,
+        task_context(store=store, snapshots=snapshots, clock=None, dry_run=False),
         reverts=None,
-        clock=None,
-        dry_run=False,
         hold=contextlib.nullcontext,
         report=mock.AsyncMock(),
     ).concerns(canary.ref)

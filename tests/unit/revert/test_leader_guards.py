@@ -18,6 +18,7 @@ from daemon.revert.undone import UndoneRevertTask
 from daemon.traffic.controllers.revert_steps import Finished
 from daemon.util import errors
 from tests.support.builders import revision_samples, samples
+from tests.support.builders.task_context import task_context
 
 NOW = samples.after(5000)
 CLOCK = mock.Mock(now=lambda: NOW)
@@ -54,11 +55,8 @@ def build_task(on_alert=OnAlert.REVERT, bake_ends_at=NOW, client=None, *, dry_ru
     policy = PromotionPolicy(on_alert=on_alert)
     snapshots = mock.Mock(promotion_policy=lambda _: policy, bake_ends_at=lambda _: bake_ends_at)
     return RevertTask(
-        store=build_store(**changes),
-        snapshots=snapshots,
+        task_context(store=build_store(**changes), snapshots=snapshots, clock=CLOCK, dry_run=dry_run),
         reverts=client,
-        clock=CLOCK,
-        dry_run=dry_run,
         hold=contextlib.nullcontext,
         report=mock.AsyncMock(),
     )
@@ -162,7 +160,9 @@ async def test_the_direct_write_is_finished_only_when_the_primary_serves_the_ver
 async def test_which_undone_revert_pages(canary, revert, pages):
     store = build_store({"revision": "bad", "promoted_revision": "bad"} | canary, {"undone_revert": revert})
     rollbacks, find_owner = mock.Mock(), mock.AsyncMock(return_value=None)
-    task = UndoneRevertTask(store=store, rollbacks=rollbacks, find_owner=find_owner, clock=CLOCK, dry_run=False)
+    task = UndoneRevertTask(
+        task_context(store=store, rollback_client=rollbacks, clock=CLOCK, dry_run=False), find_owner=find_owner
+    )
     await task.work(samples.REF, mock.Mock())
     assert rollbacks.create.call_count == pages
 
@@ -171,5 +171,5 @@ async def test_which_undone_revert_pages(canary, revert, pages):
 def test_the_bake_does_not_page_again_for_a_version_that_people_are_reverting(revision, pages):
     store = build_store(workload={"revert": dataclasses.replace(REVERT, revision=revision)})
     store.records = lambda _: [samples.record(RollbackPhase.FAILED, reason="canary-is-worse")]
-    others = dict.fromkeys(("monitor", "rollback_client", "states"), mock.Mock())
-    assert DetectionTask(store=store, clock=CLOCK, dry_run=False, **others).concerns(samples.REF) is pages
+    task = DetectionTask(task_context(store=store, clock=CLOCK), monitor=mock.Mock())
+    assert task.concerns(samples.REF) is pages

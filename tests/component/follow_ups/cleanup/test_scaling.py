@@ -43,6 +43,7 @@ from daemon.util import errors
 from tests.support.builders import objects as builders
 from tests.support.builders import samples
 from tests.support.builders.objects import Json
+from tests.support.builders.task_context import task_context
 from tests.support.cluster.api import ROOT, Cluster
 from tests.support.cluster.canary_setup import AUTOSCALERS, CANARIES, DEPLOYMENTS, CanarySetup
 from tests.support.cluster.daemon_runner import configuration
@@ -296,10 +297,16 @@ async def build_cleanup_task(
     canary = read_canary(await autoscaler_setup.setup.get(CANARIES, "podinfo"))
     store.put_canary(dataclasses.replace(canary, controller=Controller.NONE, revision="rev2"))
     leader_task = CleanupTask(
-        store=store, snapshots=context.snapshots, live=AsyncMock(),
-        recorder=RecordUpdater(store=store, rollback_client=KubernetesRollbackClient(client)),
-        canaries=KubernetesCanaryClient(client, lambda _: canary), workloads=autoscaler_setup.workloads,
-        clock=SystemClock(),
-        options=CleanupOptions(),find_owners=mock.AsyncMock(return_value=()),
-    )  # fmt: skip
+        task_context(
+            store=store,
+            snapshots=context.snapshots,
+            live=AsyncMock(),
+            rollback_updater=RecordUpdater(store=store, rollback_client=KubernetesRollbackClient(client)),
+            canaries=KubernetesCanaryClient(client, lambda _: canary),
+            workloads=autoscaler_setup.workloads,
+            clock=SystemClock(),
+        ),
+        options=CleanupOptions(),
+        find_owners=mock.AsyncMock(return_value=()),
+    )
     return leader_task, store

@@ -9,6 +9,7 @@ import pytest
 from daemon.model.route import Backend, CanaryBackends
 from daemon.revert.stable_log.task import ConfigurationTask
 from tests.support.builders import objects, samples
+from tests.support.builders.task_context import task_context
 from tests.support.cluster import incident_setup
 from tests.support.cluster.canary_setup import CANARIES
 from tests.support.cluster.incident_setup import NAMESPACE
@@ -58,5 +59,5 @@ def test_no_config_map_of_another_namespace_is_copied(namespace, is_kept):
     backends = CanaryBackends(namespace, canary=frozenset({Backend(namespace, "podinfo-canary")}))
     canary = samples.canary(explicit_backends=backends)
     store = types.SimpleNamespace(canary=lambda _: canary, configuration_records=lambda _: ())
-    unused = dict.fromkeys(("client", "revisions", "clock"), mock.sentinel.unused)
-    assert ConfigurationTask(store=store, is_protected=lambda _: True, **unused).concerns(canary.ref) is is_kept
+    task = ConfigurationTask(task_context(store=store), client=mock.sentinel.unused, is_protected=lambda _: True)
+    assert task.concerns(canary.ref) is is_kept

@@ -10,6 +10,7 @@ from daemon.follow_ups.cleanup.restore_tasks import ServiceRestoreTask
 from daemon.model.canary import Canary
 from daemon.model.rollback import Condition, ConditionType, Rollback, RollbackPhase
 from tests.support.builders import samples
+from tests.support.builders.task_context import task_context
 
 
 class Store:
@@ -39,7 +40,7 @@ async def test_a_service_is_restored_when_its_canary_exists_again() -> None:
     store: Any = Store()
     fallback_client: Any = FallbackClient()
     leadership = Leadership(lambda: 0.0, 1.0)
-    task = ServiceRestoreTask(store=store, live=AsyncMock(), fallback_client=fallback_client)
+    task = ServiceRestoreTask(task_context(store=store, live=AsyncMock(), fallback_client=fallback_client))
     assert await task.work(samples.REF, leadership) is None
     assert task.concerns(samples.REF)
     store.known = samples.canary()

@@ -15,6 +15,7 @@ from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import EvidenceRecord
 from daemon.util import errors
 from tests.support.builders import samples
+from tests.support.builders.task_context import task_context
 
 OLD, NEW = samples.record(name="podinfo-rev1", uid="r-1"), samples.record(name="podinfo-rev2", uid="r-2")
 EVIDENCE = EvidenceRecord("podinfo-rev2-evidence", samples.after(70), 1, ())
@@ -59,11 +60,7 @@ async def test_a_failed_write_for_an_old_rollback_does_not_delay_the_evidence_of
     evidence_store, recorder = EvidenceStore(), Recorder()
     unused: Any = None
     task = EvidenceTask(
-        store=Store(),  # type: ignore[arg-type]
-        recorder=recorder,  # type: ignore[arg-type]
-        evidence_store=evidence_store,
-        clock=unused,
-        timeout=1,
+        task_context(store=Store(), rollback_updater=recorder, clock=unused), evidence_store=evidence_store, timeout=1
     )
     with pytest.raises(errors.Unavailable, match="not now"):
         await task.work(samples.REF, Leadership(asyncio.get_running_loop().time, math.inf))

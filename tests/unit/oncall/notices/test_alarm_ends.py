@@ -22,6 +22,7 @@ from daemon.traffic.limit.traffic_limit import find_stored_limit
 from tests.support.builders import samples
 from tests.support.builders.conditions import with_condition
 from tests.support.builders.samples import after
+from tests.support.builders.task_context import task_context
 from tests.support.messages.scene import NOW, Scene
 from tests.support.messages.scenes import build_scenes
 
@@ -53,7 +54,14 @@ class Channel:
             scene.store.put_revision(
                 dataclasses.replace(scene.record, notices=(self.state,), resource_version=str(next(VERSIONS)))
             )
-            task = WarningTask(kind, find, queue, scene.store, None, clock, Severity.P1, limit=find_stored_limit)
+            task = WarningTask(
+                task_context(store=scene.store, revision_updater=None, clock=clock),
+                kind=kind,
+                find=find,
+                queue=queue,
+                severity=Severity.P1,
+                limit=find_stored_limit,
+            )
             for _, notice, patience in task._find_unsent(samples.REF):
                 if patience <= seconds:
                     self.state = notice_plan.mark_delivered(self.state, notice, "", NOW)

@@ -14,6 +14,7 @@ from daemon.oncall.notices.policy.release_warnings import select_finders
 from daemon.oncall.notices.warning_task import WarningTask
 from daemon.traffic.limit.traffic_limit import find_stored_limit
 from tests.support.builders import samples
+from tests.support.builders.task_context import task_context
 from tests.support.messages import sight
 from tests.support.messages.scene import Scene
 
@@ -29,7 +30,12 @@ class Channel:
         self.losses, self.store, self.states, self.log = losses, Scene().store, {}, []
         self.channel, self.selector = types.SimpleNamespace(style=style), ChannelSelector(**selector)
         self.task = WarningTask(
-            "", select_finders(style)["lost-sight"], self, self.store, None, self, Severity.P1, limit=find_stored_limit
+            task_context(store=self.store, revision_updater=None, clock=self),
+            kind="",
+            find=select_finders(style)["lost-sight"],
+            queue=self,
+            severity=Severity.P1,
+            limit=find_stored_limit,
         )
 
     def now(self):

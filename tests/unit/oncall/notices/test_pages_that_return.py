@@ -16,6 +16,7 @@ from daemon.oncall.notices.policy.release_warnings import select_finders
 from daemon.oncall.notices.warning_task import WarningTask
 from daemon.traffic.limit.traffic_limit import find_stored_limit
 from tests.support.builders import samples
+from tests.support.builders.task_context import task_context
 from tests.support.messages.scene import Scene
 from tests.support.messages.scenes import build_scenes
 from tests.support.traffic.monitored_release import MonitoredRelease
@@ -33,7 +34,14 @@ class Pager:
         self.state, self.open, self.log = DeliveryState("channel", ""), set(), []
         finders = select_finders(ChannelStyle.INCIDENT).items()
         self.tasks = [
-            WarningTask(kind, find, self, self, None, self, Severity.P1, limit=find_stored_limit)
+            WarningTask(
+                task_context(store=self, revision_updater=None, clock=self),
+                kind=kind,
+                find=find,
+                queue=self,
+                severity=Severity.P1,
+                limit=find_stored_limit,
+            )
             for kind, find in finders
         ]
 

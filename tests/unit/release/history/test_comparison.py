@@ -18,6 +18,7 @@ from daemon.oncall.status.policy import comparison_views
 from daemon.release.history.comparison_task import ComparisonTask
 from daemon.release.history.policy import comparison
 from tests.support.builders import samples
+from tests.support.builders.task_context import task_context
 
 
 def served(endpoint, requests, missing=0, seconds=0.04):
@@ -33,7 +34,9 @@ class Release:
         self.seconds, self.writes, self.rollbacks, self.subject = 0, [], (), samples.canary()
         record = CanaryRevision("shop", "cart-1", "uid", "1", self.now(), self.subject.ref, "hash", attempt=1)
         self.record = dataclasses.replace(record, revision=self.subject.revision, phase=RevisionPhase.ANALYSING)
-        self.task = ComparisonTask(self, lambda _: self.totals, self, self)
+        self.task = ComparisonTask(
+            task_context(store=self, revision_updater=self, clock=self), read_totals=lambda _: self.totals
+        )
         self.elect()
 
     def elect(self):
