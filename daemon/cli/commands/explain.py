@@ -46,7 +46,9 @@ def _read_payload(path: pathlib.Path) -> AlertGroup:
     except OSError as error:
         raise errors.ConfigurationError(f"{path}: {error.strerror}") from error
     except UnicodeDecodeError as error:
-        raise errors.PullbackError(f"{path}: {error}; save it as UTF-8") from error
+        raise errors.PullbackError(
+            f"{path}: {error}; expected the JSON of Alertmanager's /api/v2/alerts, saved as UTF-8"
+        ) from error
     except BadRequestError as error:
         expected = "expected the JSON of Alertmanager's /api/v2/alerts, or the body of its webhook"
         raise errors.PullbackError(f"{path}: {error}; {expected}") from error

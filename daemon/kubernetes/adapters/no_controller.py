@@ -36,8 +36,10 @@ class NoControllerAdapter:
         return next((one for one in versions if one.api_version == canary.object_kind.api_version), versions[0])
 
     def read_response(self, document: Json, current: Canary | None) -> Canary:
-        if current is None or current.is_by_replicas:
-            return current or update_known(document, current)
+        if current is None:
+            return update_known(document, None)
+        if current.is_by_replicas:
+            return current  # only its Services were written
         return update_known(document, current, freeze=current.freeze, freeze_passed=current.freeze_passed)
 
     async def annotate(self, canary: Canary, metadata: Json) -> Json:

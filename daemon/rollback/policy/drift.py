@@ -12,13 +12,11 @@ import shlex
 from daemon.model import field_owner, git_changes
 from daemon.model.gitops import GitOpsOwner, WeightDrift
 from daemon.model.rollback_status import FollowUpKind
-from daemon.model.route import Route, RoutePatch, RouteRef, RouteStatus
+from daemon.model.route import Route, RouteRef, RouteStatus
 from daemon.util.parsing.pointers import split_pointer
 
 FIELD_MANAGERS = field_owner.MANAGERS
 _PLAIN_KEY = re.compile(r"[A-Za-z_]\w*")
-_MAX_FIELDS = 6
-"""If a patch changes more fields, the instructions name the lists that contain them."""
 
 
 def find_drift(status: RouteStatus, route: Route | None, argocd_namespace: str) -> WeightDrift | None:
@@ -40,14 +38,6 @@ def find_drift(status: RouteStatus, route: Route | None, argocd_namespace: str) 
 def find_owners(route: Route, argocd_namespace: str) -> tuple[GitOpsOwner, ...]:
     """All GitOps objects that the labels and annotations of a route object name."""
     return field_owner.find_named_owners(route.ref, route.labels, route.annotations, argocd_namespace)
-
-
-def changed_fields(patch: RoutePatch) -> tuple[str, ...]:
-    """JSON Pointers of the fields that a patch changes; if there are many, of the lists that contain them."""
-    fields = tuple(dict.fromkeys(one.path for one in patch.operations if one.op != "test"))
-    if len(fields) <= _MAX_FIELDS:
-        return fields
-    return tuple(dict.fromkeys("/".join(path.split("/")[:3]) for path in fields))
 
 
 def describe_ignore_rule(

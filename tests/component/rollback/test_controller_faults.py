@@ -6,6 +6,7 @@ import json
 import pytest
 
 from daemon.kubernetes.adapters import ADAPTERS
+from daemon.kubernetes.argo_rollouts import adapter
 from daemon.kubernetes.argo_rollouts import rollout as argo_rollouts
 from daemon.rollback.policy import correction_rate
 from daemon.traffic.controllers.kinds import CONTROLLERS
@@ -143,7 +144,7 @@ async def load_with_rollback_window(setup, monkeypatch, revisions):
         created_at = f"2020-01-0{days[document['metadata']['labels'][argo_rollouts.POD_HASH]]}T00:00:00Z"
         return read(document | {"metadata": document["metadata"] | {"creationTimestamp": created_at}})
 
-    monkeypatch.setattr(argo_rollouts, "read_replica_set", read_with_age)
+    monkeypatch.setattr(adapter, "read_replica_set", read_with_age)
     await load(setup, "rollback-argo-istio")
     await setup.merge(ROLLOUTS, "cart", {"spec": {"rollbackWindow": {"revisions": revisions}}})
     stable = await setup.get(COLLECTIONS["ReplicaSet"], f"cart-{status['stableRS']}")

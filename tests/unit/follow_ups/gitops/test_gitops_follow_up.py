@@ -184,11 +184,6 @@ def test_flux_ignores_the_weights_by_a_pointer() -> None:
     assert parse_list(release, "spec.driftDetection: ignore") == [rule]
 
 
-def test_for_many_fields_the_list_is_ignored() -> None:
-    many = [f"/spec/http/{rule}/route/0/weight" for rule in range(40)]
-    assert drift.changed_fields(status("kustomize-controller", *many).zero) == ("/spec/http",)
-
-
 # -- the entry of the record
 
 
