@@ -16,8 +16,6 @@ from contextvars import ContextVar
 from types import TracebackType
 from typing import Any, Self, TextIO
 
-import wcwidth
-
 from daemon.util.parsing import text
 
 _captured: ContextVar[list[str] | None] = ContextVar("captured", default=None)
@@ -135,6 +133,10 @@ def read_size() -> os.terminal_size:
 
 def measure(line: str) -> int:
     """The columns that the line takes on a terminal."""
+    if line.isascii():
+        return len(line)
+    import wcwidth  # noqa: PLC0415 - its tables would add 10 ms to the start of each command
+
     return wcwidth.width(line)
 
 
