@@ -4,8 +4,8 @@ import asyncio
 from collections.abc import Sequence
 
 from daemon.cluster.store import Store
+from daemon.detection.protocols import PodClient, PodMetrics
 from daemon.detection.sampling.pod_counter import PodCounter
-from daemon.model import protocols
 from daemon.model.canary import Canary
 from daemon.model.measurements import MeasuredPod
 from daemon.util import errors
@@ -19,7 +19,7 @@ _MIN_LIST_SECONDS = 1.0
 class QuietPods:
     """Reads the counters twice. It keeps nothing between two calls."""
 
-    def __init__(self, store: Store, pods: protocols.PodClient, metrics: protocols.PodMetrics) -> None:
+    def __init__(self, store: Store, pods: PodClient, metrics: PodMetrics) -> None:
         self._store = store
         self._pods = pods
         self._metrics = metrics

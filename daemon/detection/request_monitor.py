@@ -22,6 +22,7 @@ from daemon.detection.policy.release import Situation, Stage
 from daemon.detection.policy.requests import requests_check
 from daemon.detection.policy.requests.harm import Sign
 from daemon.detection.policy.requests.harm_run import Level
+from daemon.detection.protocols import PodClient, PodMetrics
 from daemon.detection.sampling.gateway_reader import GatewayReader
 from daemon.detection.sampling.request_readers import PodReader
 from daemon.detection.sampling.sampler import Order, Sampler
@@ -101,7 +102,7 @@ class _Bake:
 
 
 class RequestMonitor:
-    """Implements ``protocols.RequestComparison``."""
+    """Implements ``RequestComparison``."""
 
     def __init__(
         self,
@@ -110,15 +111,15 @@ class RequestMonitor:
         states: ReconcileStates,
         snapshots: SnapshotBuilder,
         leader: protocols.LeaderStatus,
-        pods: protocols.PodClient | None,
-        metrics: protocols.PodMetrics,
+        pods: PodClient | None,
+        metrics: PodMetrics,
         observer: protocols.Observer,
         cpu_time: Callable[[], float],
         timing: MonitorTiming,
         gateways: GatewayReader | None,
         burst: AlertBurst,
         dry_run: bool,
-        pod_states: protocols.PodClient,
+        pod_states: PodClient,
         profiles: Mapping[str, DetectionProfile],
         clock: system.Clock,
         promotion_policy: Callable[[Canary], PromotionPolicy],
@@ -240,7 +241,7 @@ class RequestMonitor:
     # -- for the protection check
 
     @property
-    def sources(self) -> tuple[protocols.PodClient | None, protocols.PodMetrics, GatewayReader | None]:
+    def sources(self) -> tuple[PodClient | None, PodMetrics, GatewayReader | None]:
         """What lists the pods, what reads them, and the gateways."""
         return self._pods, self._metrics, self._gateways
 

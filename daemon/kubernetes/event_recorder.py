@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.status_fields import read_text
 from daemon.model.alert import DRILL_ID_LABEL, Alert
 from daemon.model.canary import CanaryRef
 from daemon.model.decision import Decision
@@ -14,6 +13,7 @@ from daemon.model.resources import CANARIES, EVENTS
 from daemon.traffic.ownership import DAEMON
 from daemon.util import errors
 from daemon.util.parsing import text
+from daemon.util.parsing.fields import read_text
 from daemon.util.parsing.lenient import mapping
 
 COMPONENT = "pullback"

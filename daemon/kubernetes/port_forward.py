@@ -13,10 +13,10 @@ import yarl
 from aiohttp.abc import AbstractResolver, ResolveResult
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.status_fields import read_list, read_mapping
 from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, ApiConnection
 from daemon.model.resources import PODS, SERVICES
 from daemon.util import errors
+from daemon.util.parsing.fields import read_list, read_mapping
 from daemon.util.parsing.lenient import at
 
 _PROTOCOL = "v4.channel.k8s.io"

@@ -1,7 +1,6 @@
-"""Interfaces between the controller and the systems around it.
+"""The interfaces to other systems that several packages use. Each package has its own in a module of this name.
 
-The controller reaches the clock, randomness and all other systems only through these protocols, so that tests can run
-it with simulated systems and a virtual clock.
+Tasks reach other systems only through protocols, so that tests can run them with simulated systems.
 """
 
 import datetime
@@ -9,31 +8,21 @@ from collections.abc import Mapping, Sequence
 from typing import Protocol
 
 from daemon.model.alert import Alert, AlertGroup, AlertSource, MalformedAlert
-from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert, Revert, Workload
+from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, ResolvedAlert, Workload
 from daemon.model.decision import Decision, Reason, RollbackRequest
 from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import (
-    ChartMetric,
-    ChartRange,
-    ChartSource,
-    MeasuredPod,
-    Points,
-    Readings,
-    RequestCounters,
     RequestFinding,
 )
-from daemon.model.notice import Button, ChannelStyle, Notice
+from daemon.model.notice import Button
 from daemon.model.release_memory import ReleaseMemory
-from daemon.model.resources import LeaderElectionRecord
-from daemon.model.revision import CanaryRevision, MissedAlert, NewRevision, PodTemplate, RevertState
+from daemon.model.revision import CanaryRevision, MissedAlert, NewRevision
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.rollback_status import PausedAutoscaler
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import CanaryBackends, Route, RoutePatch, RouteRef, RouteStatus
 from daemon.model.steps import StepResult
-from daemon.model.suspension import Suspension
-from daemon.model.webhook_copy import WebhookCopy
 from daemon.util.errors import ExternalError
 
 
@@ -150,22 +139,6 @@ class CanaryClient(Protocol):
         ...
 
 
-class FlaggerClient(Protocol):
-    """Each write raises Conflict if what it depends on has changed since ``canary`` was read."""
-
-    async def suspend(self, canary: Canary, wanted: Suspension | None) -> Canary: ...
-
-    async def keep_webhooks(self, canary: Canary, copy: WebhookCopy, *, restores: bool) -> Canary:
-        """Stores the copy. ``restores`` also adds its lost webhooks after those of the team."""
-        ...
-
-    async def set_failing(self, canary: Canary, *, is_failing: bool) -> Canary:
-        """Makes Flagger fail this release in its next pass, or takes that back. Flagger's own count is kept."""
-        ...
-
-    async def release_fields(self, ref: CanaryRef) -> Canary: ...
-
-
 class FallbackClient(Protocol):
     """Stops a canary whose route cannot be written.
 
@@ -243,41 +216,6 @@ class WorkloadClient(Protocol):
         ...
 
 
-class RevertClient(Protocol):
-    """Reads and writes the objects that a revert to an earlier version changes.
-
-    Each write raises Conflict if the object has changed since it was read.
-    """
-
-    async def read(self, canary: Canary) -> RevertState:
-        """Raises NotFound if the canary or its workload does not exist."""
-        ...
-
-    async def read_history(self, canary: Canary) -> tuple[tuple[PodTemplate, ...], tuple[PodTemplate, ...]]:
-        """The earlier pod templates of the workload that is written, and of the Deployment that serves requests."""
-        ...
-
-    async def write_template(self, canary: Canary, state: RevertState, template: PodTemplate, revert: Revert) -> None:
-        """Writes the pod template, and by the same write the annotation that identifies it as a revert."""
-        ...
-
-    async def skip_analysis(self, canary: Canary, template_hash: str, now: datetime.datetime) -> Canary:
-        """Lets the controller promote this pod template without an analysis. Idempotent."""
-        ...
-
-    async def restore_analysis(self, canary: Canary) -> Canary:
-        """Restores what ``skip_analysis`` changed, unless somebody else has changed it since. Idempotent."""
-        ...
-
-    async def scale_target(self, canary: Canary, workload: Workload, replicas: int) -> None:
-        """Raises Conflict if the Deployment has changed since ``workload`` was read."""
-        ...
-
-    async def restore_stable(self, canary: Canary, images: tuple[str, ...]) -> None:
-        """Writes the earlier pod template with these images to Flagger's primary. Raises Rejected if there is none."""
-        ...
-
-
 class AlertQuery(Protocol):
     """Reads alerts from Alertmanager."""
 
@@ -303,130 +241,6 @@ class RollbackClient(Protocol):
 
     async def delete(self, record: Rollback) -> None:
         """Raises Conflict if the object has changed since it was read."""
-        ...
-
-
-class LeaseClient(Protocol):
-    """Reads and writes one ``Lease``. Raises ExternalError."""
-
-    async def read(self) -> LeaderElectionRecord:
-        """Raises NotFound."""
-        ...
-
-    async def create(self, lease: LeaderElectionRecord) -> LeaderElectionRecord:
-        """Raises AlreadyExists."""
-        ...
-
-    async def replace(self, lease: LeaderElectionRecord) -> LeaderElectionRecord:
-        """Raises Conflict or NotFound if ``lease.resource_version`` is not the current version."""
-        ...
-
-
-class TrafficMetrics(Protocol):
-    """Reads the traffic of canaries from the metrics of the data plane."""
-
-    def has_canary_metrics(self, canary: Canary) -> bool:
-        """Whether the metrics distinguish this canary's requests from those of the stable version."""
-        ...
-
-    async def read_canary_rate(self, canary: Canary) -> float | None:
-        """Requests per second that reach the canary. None without data."""
-        ...
-
-    async def read_last_request_time(
-        self, canary: Canary, since: datetime.datetime, until: datetime.datetime
-    ) -> datetime.datetime | None:
-        """The time after which no request to the canary is counted. None if none is counted in this period."""
-        ...
-
-    async def read_missing_metrics(self) -> tuple[str, ...]:
-        """Required metrics that the metrics server does not have."""
-        ...
-
-    async def read_propagation_time(self) -> float | None:
-        """Seconds in which all proxies of the mesh have recently applied a change. None if it is not measured."""
-        ...
-
-
-class PodClient(Protocol):
-    """Finds the pods of a canary."""
-
-    async def find_pods(self, canary: Canary, workload: Workload | None, *, stable: bool) -> tuple[MeasuredPod, ...]:
-        """The running pods of one version. ``workload`` runs them."""
-        ...
-
-
-class PodMetrics(Protocol):
-    """The requests that a pod has served, by its own counters."""
-
-    async def read(self, pod: MeasuredPod) -> RequestCounters:
-        """The counters since the start of the pod. Raises ExternalError if they cannot be read in time."""
-        ...
-
-
-class RequestComparison(Protocol):
-    """Compares the requests of a canary with those of stable."""
-
-    def compare(self, canary: Canary, weight: float, margin: float, certainty: float) -> CheckResult:
-        """Passes if the canary fails less than ``margin`` (a fraction) more of its requests than stable, with this
-        certainty. Fails if it is found to be worse. Measurements begin with the first call."""
-        ...
-
-
-class CanaryMetrics(Protocol):
-    """Reads the series of charts. All methods raise the family of ExternalError."""
-
-    async def read(self, metric: ChartMetric, sources: frozenset[ChartSource], span: ChartRange) -> Readings:
-        """A source without series is missing in the answer."""
-        ...
-
-    async def read_counters(self, source: ChartSource, span: ChartRange) -> tuple[Points, Points]:
-        """All requests so far, and the failed ones."""
-        ...
-
-    async def read_query(self, query: str, span: ChartRange) -> Points:
-        """The only series of a PromQL query."""
-        ...
-
-
-class Check(Protocol):
-    """A test that a gate requires. It can be repeated, and never runs twice at the same time for one target."""
-
-    @property
-    def timeout(self) -> float:
-        """Maximum duration of a run in seconds."""
-        ...
-
-    @property
-    def once(self) -> bool:
-        """Whether one success is valid for the whole revision (acceptance), or the check is repeated (health)."""
-        ...
-
-    async def run(self, target: CheckTarget) -> CheckResult:
-        """Raises ExternalError if there is no result. This does not count as a failure of the canary."""
-        ...
-
-
-class Notifier(Protocol):
-    """Delivers notices to one channel: a chat, an incident service or a webhook."""
-
-    @property
-    def style(self) -> ChannelStyle: ...
-
-    @property
-    def closes_incidents(self) -> bool:
-        """Whether incidents are closed when the rollback has completed (INCIDENT only)."""
-        ...
-
-    async def deliver(self, notice: Notice, reference: str, *, uncertain: bool) -> str:
-        """Delivers one notice and returns the channel's reference to the message or incident of this rollback.
-
-        ``reference`` is the result of the previous delivery, and empty before the first. ``uncertain`` is set if the
-        channel may have accepted this notice in an earlier attempt. A channel that can find out, or that recognizes
-        duplicates by ``notice.summary.dedup_key``, must not show it twice.
-
-        Raises Unavailable (retry), RateLimited (retry after a pause) or Rejected (do not retry).
-        """
         ...
 
 

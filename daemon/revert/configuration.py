@@ -4,10 +4,8 @@ import asyncio
 import contextlib
 import dataclasses
 import datetime
-from collections.abc import AsyncIterator, Iterable, Mapping
-from typing import Protocol
+from collections.abc import AsyncIterator
 
-from daemon.model import protocols
 from daemon.model.canary import Canary, Workload
 from daemon.model.configuration import join_names
 from daemon.model.version import ABSENT, UNKNOWN
@@ -15,7 +13,7 @@ from daemon.revert.policy import ChosenVersion, log
 from daemon.revert.policy.facts import RevertFacts
 from daemon.revert.policy.other_writers import is_overtaken
 from daemon.revert.policy.restoration import ConfigWrite, Left, Restoration
-from daemon.revert.stable_log.policy.content import ConfigMap
+from daemon.revert.protocols import RevertClient
 from daemon.util import errors
 from daemon.util.parsing.text import to_single_line
 
@@ -23,34 +21,6 @@ OWNER_SECONDS = 5.0
 """An operator or self-heal writes its content back within this time."""
 _EVICTION_SECONDS = 5.0
 """A command repeats an eviction that a budget refuses. Meanwhile, that pod still fails requests."""
-
-
-class RevertClient(protocols.RevertClient, Protocol):
-    """Also restores ConfigMaps, and finds who reads them."""
-
-    async def read_config_maps(self, canary: Canary, names: Iterable[str]) -> dict[str, ConfigMap]:
-        """By name, without those that cannot be read."""
-        ...
-
-    async def read_copies(self, canary: Canary) -> dict[str, ConfigMap]:
-        """By digest, without those that do not have it."""
-        ...
-
-    async def find_obstacles(self, canary: Canary, config_maps: Mapping[str, ConfigMap]) -> dict[str, str]:
-        """By name, why the caller must not write one."""
-        ...
-
-    async def write_config_map(self, canary: Canary, change: ConfigWrite) -> bool | None:
-        """True if it has written nothing, because another client has restored that content already."""
-        ...
-
-    async def read_pod_starts(self, stable: Workload) -> dict[str, datetime.datetime]: ...
-
-    async def delete_pod(self, canary: Canary, name: str) -> None: ...
-
-    async def list_sharers(self, canary: Canary, config_maps: Mapping[str, ConfigMap]) -> dict[str, list[str]]:
-        """By name, the other workloads that have changed together with each."""
-        ...
 
 
 async def _read_pod_starts(reverts: RevertClient, canary: Canary, facts: RevertFacts) -> dict[str, datetime.datetime]:

@@ -10,12 +10,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from daemon.cluster.leader.election import Leadership
 from daemon.follow_ups.gitops import policy
 from daemon.follow_ups.gitops.task import GitOpsOwners, write_resumption
-from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef, Revert
 from daemon.model.field_owner import FieldOwner
 from daemon.model.gitops import COMPARISON_DELAY, GitOpsOwner, GitOpsState
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.steps import ManualAction
+from daemon.revert.protocols import RevertClient
 from daemon.rollback.context import Task, TaskContext
 from daemon.util import errors
 
@@ -124,7 +124,7 @@ class RevertSuspensionTask(Task):
 
     name = "revert-suspension"
 
-    def __init__(self, context: TaskContext, *, reverts: protocols.RevertClient, suspension: RevertSuspension) -> None:
+    def __init__(self, context: TaskContext, *, reverts: RevertClient, suspension: RevertSuspension) -> None:
         super().__init__(context)
         self._reverts = reverts
         self._suspension = suspension

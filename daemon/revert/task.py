@@ -23,6 +23,7 @@ from daemon.revert.policy import ChosenVersion, decision
 from daemon.revert.policy.facts import RevertFacts
 from daemon.revert.policy.other_writers import repeat_after_conflict
 from daemon.revert.policy.restoration import Restoration
+from daemon.revert.protocols import RevertClient
 from daemon.rollback.context import Task, TaskContext
 from daemon.traffic.controllers import revert_steps
 from daemon.traffic.controllers.kinds import controller_of
@@ -51,7 +52,7 @@ class Begun(NamedTuple):
 
 
 async def read_facts(
-    reverts: configuration.RevertClient,
+    reverts: RevertClient,
     canary: Canary,
     revisions: Iterable[CanaryRevision],
     rollbacks: Iterable[Rollback],
@@ -68,7 +69,7 @@ class Reverter:
 
     def __init__(
         self,
-        reverts: configuration.RevertClient,
+        reverts: RevertClient,
         clock: system.Clock,
         *,
         replaces_flagger: bool = False,
@@ -214,7 +215,7 @@ class RevertTask(Task):
         self,
         context: TaskContext,
         *,
-        reverts: configuration.RevertClient,
+        reverts: RevertClient,
         hold: _Hold,
         report: Callable[[Canary, Sequence[str], str], Awaitable[None]],
     ) -> None:

@@ -21,6 +21,7 @@ from daemon.model.route import Route, RouteStatus, describe_shared_paths
 from daemon.model.snapshot_parts import ZeroFacts, ZeroProof
 from daemon.rollback.live_reader import LiveReader
 from daemon.rollback.policy.active_rollback import ProofBlocked, Raised
+from daemon.rollback.protocols import TrafficMetrics
 from daemon.rollback.reconcile_state import ReconcileState, ReconcileStates
 from daemon.rollback.snapshot import SnapshotBuilder
 from daemon.traffic.controllers.kinds import controller_of
@@ -98,7 +99,7 @@ class ZeroProver:
         states: ReconcileStates,
         snapshots: SnapshotBuilder,
         live: LiveReader,
-        traffic_metrics: protocols.TrafficMetrics | None,
+        traffic_metrics: TrafficMetrics | None,
         clock: system.Clock,
         enqueue: Callable[[CanaryRef], None],
         leader: protocols.LeaderStatus,
@@ -284,7 +285,7 @@ class ZeroProver:
         return _Traffic(problem=problem, has_requests=rate is not None)
 
     async def _describe_last_request(
-        self, canary: Canary, metrics: protocols.TrafficMetrics, state: ReconcileState
+        self, canary: Canary, metrics: TrafficMetrics, state: ReconcileState
     ) -> tuple[str, ...]:
         """Additional information for people. The proof does not need it."""
         if state.request is None:
@@ -354,7 +355,7 @@ class MetricCheck:
     Before the first request, a new Prometheus or mesh has no metric of requests.
     """
 
-    def __init__(self, traffic_metrics: protocols.TrafficMetrics, report: Callable[[str], None]) -> None:
+    def __init__(self, traffic_metrics: TrafficMetrics, report: Callable[[str], None]) -> None:
         self._traffic_metrics = traffic_metrics
         self._report = report
         self.warning = ""

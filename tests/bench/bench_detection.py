@@ -80,7 +80,7 @@ class _Store:
 
 
 class _Pods:
-    """Implements ``protocols.PodClient``."""
+    """Implements ``PodClient``."""
 
     def __init__(self, port: int) -> None:
         self._endpoint = f"http://127.0.0.1:{port}/metrics"

@@ -20,7 +20,7 @@ import math
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import TypeVar
 
-from daemon.model import protocols
+from daemon.cluster.leader.protocols import LeaseClient
 from daemon.model.resources import LeaderElectionConfig, LeaderElectionRecord
 from daemon.util import errors, system
 
@@ -55,7 +55,7 @@ class LeaseClaim:
     def __init__(
         self,
         *,
-        client: protocols.LeaseClient,
+        client: LeaseClient,
         identity: str,
         config: LeaderElectionConfig,
         report: Callable[[str, str], None],
@@ -267,7 +267,7 @@ class LeaderElector:
     def __init__(
         self,
         *,
-        client: protocols.LeaseClient,
+        client: LeaseClient,
         identity: str,
         config: LeaderElectionConfig,
         report: Callable[[str, str], None],

@@ -68,7 +68,7 @@ _FRAMEWORK_PATHS = ("/actuator/prometheus", "/q/metrics")
 
 
 class KubernetesPodClient:
-    """Implements ``protocols.PodClient``."""
+    """Implements ``PodClient``."""
 
     def __init__(self, client: KubernetesClient, *, port: int, path: str, scraped: ScrapedPorts | None = None) -> None:
         """``port`` replaces the automatic choice; 0: none. ``path`` is that of pods without an annotation."""

@@ -83,7 +83,7 @@ class _Guess(NamedTuple):
 
 
 class PodMetricsClient:
-    """Implements ``protocols.PodMetrics``."""
+    """Implements ``PodMetrics``."""
 
     def __init__(
         self,

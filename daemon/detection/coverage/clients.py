@@ -11,7 +11,6 @@ from daemon.detection.coverage.policy import delivery as _delivery
 from daemon.detection.coverage.policy.rules import LoadedRules, RuleExamination, Series, read_rules
 from daemon.kubernetes.access_review import is_allowed
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.status_fields import read_list, read_mapping, read_text
 from daemon.model.alert import LabelNames, PolicyRule
 from daemon.model.canary import Canary
 from daemon.model.coverage import Coverage, Fault
@@ -23,6 +22,7 @@ from daemon.traffic.ownership import DAEMON
 from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.util import errors
 from daemon.util.parsing import strict_yaml
+from daemon.util.parsing.fields import read_list, read_mapping, read_text
 from daemon.util.parsing.lenient import at, sequence
 
 _Result = TypeVar("_Result")

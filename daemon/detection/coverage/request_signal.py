@@ -9,12 +9,12 @@ from daemon.cluster.store import Store
 from daemon.detection.coverage.worker_survey import WorkerSurvey
 from daemon.detection.policy import sight
 from daemon.detection.policy.pacing import read_cost
+from daemon.detection.protocols import PodClient, PodMetrics
 from daemon.detection.request_monitor import RequestMonitor
 from daemon.detection.sampling.gateway_reader import GatewayIntervals, GatewayReader, declares_grpc, is_undivided
 from daemon.detection.sampling.request_readers import PodReader
 from daemon.detection.sampling.version_reader import VersionReader
 from daemon.detection.sampling.whole_service import count_whole_service
-from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.coverage import GRPC, HTTP, Coverage, Fault
 from daemon.model.measurements import SOURCE_SEPARATOR, MeasuredPod, RequestCounters
@@ -63,8 +63,8 @@ class RequestSignal:
 
     store: Store
     mode: str
-    pods: protocols.PodClient | None
-    metrics: protocols.PodMetrics
+    pods: PodClient | None
+    metrics: PodMetrics
     gateways: GatewayReader | None
     find_reader: Callable[[Canary], PodReader | None] | None = None
     find_mode: Callable[[Canary], str] | None = None
@@ -212,7 +212,7 @@ class RequestSignal:
                 return True
         return False
 
-    async def _read(self, pods: protocols.PodClient, canary: Canary, *, stable: bool) -> VersionReader:
+    async def _read(self, pods: PodClient, canary: Canary, *, stable: bool) -> VersionReader:
         """One pod is enough if it has counted requests."""
         version = VersionReader(self.metrics)
         workload = self.store.stable_workload(canary) if stable else self.store.workload(canary)

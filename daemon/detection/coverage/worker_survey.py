@@ -4,9 +4,9 @@ import asyncio
 import contextlib
 from typing import NamedTuple
 
+from daemon.detection.protocols import PodMetrics
 from daemon.detection.sampling.pod_counter import PodCounter
 from daemon.detection.sampling.version_reader import VersionReader
-from daemon.model import protocols
 from daemon.model.canary import CanaryRef
 from daemon.util import errors
 
@@ -35,7 +35,7 @@ class WorkerSurvey:
         return known is not None and not known.is_complete and asyncio.get_running_loop().time() < known.until
 
     async def find_split_counter(
-        self, ref: CanaryRef, stable: VersionReader, metrics: protocols.PodMetrics, *, may_read: bool
+        self, ref: CanaryRef, stable: VersionReader, metrics: PodMetrics, *, may_read: bool
     ) -> str:
         """The counter that each worker of ``stable`` keeps for itself, or an empty text."""
         now, known = asyncio.get_running_loop().time(), self._results.get(ref)

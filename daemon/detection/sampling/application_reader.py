@@ -4,8 +4,8 @@ import asyncio
 import dataclasses
 import math
 
+from daemon.detection.protocols import PodMetrics
 from daemon.detection.sampling.pod_counter import PodCounter
-from daemon.model import protocols
 from daemon.model.measurements import EndpointCounters, MeasuredPod
 from daemon.util import errors
 
@@ -16,7 +16,7 @@ _MIN_PAUSE_SECONDS, _MAX_PAUSE_SECONDS = 1.0, 30.0
 class ApplicationReader:
     """Of one pod. Between two reads, and after a failed one, the endpoints stay as they are."""
 
-    def __init__(self, metrics: protocols.PodMetrics) -> None:
+    def __init__(self, metrics: PodMetrics) -> None:
         self._counter = PodCounter(metrics)
         self._endpoints: tuple[EndpointCounters, ...] = ()
         self._due_at = -math.inf

@@ -9,8 +9,8 @@ import dataclasses
 import math
 
 from daemon.detection.policy.pacing.read_cost import EXTRA_SHARE, ReadCost
+from daemon.detection.protocols import PodMetrics
 from daemon.detection.sampling.cpu_meter import metered
-from daemon.model import protocols
 from daemon.model.measurements import MAX_ENDPOINTS, EndpointCounters, MeasuredPod, RequestCounters, add_up
 from daemon.monitoring.request_metrics import families
 from daemon.util import errors
@@ -33,7 +33,7 @@ _MIN_NEW_FILES = 50
 class PodCounter:
     """``decreased_at`` is the time at which a counter of the pod last decreased. ``last`` is its last answer."""
 
-    def __init__(self, metrics: protocols.PodMetrics, *, counts_reads: bool = True) -> None:
+    def __init__(self, metrics: PodMetrics, *, counts_reads: bool = True) -> None:
         """``counts_reads`` is false if another pod of this version has shown that it does not count them."""
         self._metrics = metrics
         self.last: RequestCounters | None = None

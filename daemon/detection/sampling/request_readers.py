@@ -10,6 +10,7 @@ from typing import NamedTuple
 from daemon.cluster.store import Store
 from daemon.detection.policy import sight
 from daemon.detection.policy.pacing import read_cost
+from daemon.detection.protocols import PodClient, PodMetrics
 from daemon.detection.sampling.cpu_meter import metered
 from daemon.detection.sampling.gateway_reader import (
     GatewayIntervals,
@@ -28,7 +29,6 @@ from daemon.detection.sampling.route_coverage import (
 )
 from daemon.detection.sampling.subset_counters import find_subsets
 from daemon.detection.sampling.version_reader import VersionReader
-from daemon.model import protocols
 from daemon.model.canary import Canary, Workload
 from daemon.model.coverage import Fault
 from daemon.model.measurements import SOURCE_SEPARATOR, GatewayInterval, MeasuredPod, PodInterval, RequestCounters
@@ -104,11 +104,11 @@ class PodReader:
 
     def __init__(
         self,
-        pods: protocols.PodClient | None,
-        metrics: protocols.PodMetrics,
+        pods: PodClient | None,
+        metrics: PodMetrics,
         gateways: GatewayReader | None,
         *,
-        pod_states: protocols.PodClient | None = None,
+        pod_states: PodClient | None = None,
     ) -> None:
         """``pods`` is None if only gateways are read. Then ``pod_states`` lists the pods, if that is permitted."""
         self._pods = pods or pod_states
@@ -473,7 +473,7 @@ class PodReader:
 
     async def _list(
         self,
-        pods: protocols.PodClient,
+        pods: PodClient,
         canary: Canary,
         workloads: tuple[Workload | None, Workload | None],
         *,

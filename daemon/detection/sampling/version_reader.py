@@ -5,10 +5,10 @@ import dataclasses
 import math
 
 from daemon.detection.policy.pacing import read_cost
+from daemon.detection.protocols import PodMetrics
 from daemon.detection.sampling.application_reader import ApplicationReader
 from daemon.detection.sampling.cpu_meter import metered
 from daemon.detection.sampling.pod_counter import PodCounter
-from daemon.model import protocols
 from daemon.model.measurements import MeasuredPod, PodInterval, RequestCounters
 from daemon.monitoring.request_metrics.families import ISTIO
 from daemon.util import errors
@@ -34,7 +34,7 @@ class PodReads:
 class VersionReader:
     """The pods of one version, and their ``counters`` at the beginning of the interval."""
 
-    def __init__(self, metrics: protocols.PodMetrics) -> None:
+    def __init__(self, metrics: PodMetrics) -> None:
         self._metrics = metrics
         self.pods: tuple[MeasuredPod, ...] = ()
         self.reads: dict[str, PodReads] = {}

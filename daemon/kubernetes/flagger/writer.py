@@ -66,7 +66,7 @@ def plan_suspension(document: _Json, wanted: Suspension | None) -> Patch:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class FlaggerWriter:
-    """Implements ``protocols.FlaggerClient``. ``find_actor`` says on whose behalf a ``Canary`` changes."""
+    """Implements ``FlaggerClient``. ``find_actor`` says on whose behalf a ``Canary`` changes."""
 
     client: KubernetesClient
     find_actor: Callable[[CanaryRef], Actor] = lambda ref: Actor(ref.namespace)

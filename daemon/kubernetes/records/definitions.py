@@ -9,10 +9,10 @@ import contextlib
 import re
 from collections.abc import Callable
 
-from daemon.kubernetes import status_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.resources import CANARY_REVISIONS, ROLLBACKS
 from daemon.util import errors
+from daemon.util.parsing.fields import read_mapping, read_text
 
 SCHEMA_VERSION = 14
 """The description of both definitions ends with this number. Raise it in a release that adds a field or a value."""
@@ -25,12 +25,12 @@ _RECHECK_SECONDS = 600.0
 async def describe_outdated(client: KubernetesClient) -> str:
     """Empty if the definitions are current. Raises ExternalError."""
     document = await client.get_path(f"/openapi/v3/apis/{ROLLBACKS.api_version}")
-    schemas = status_fields.read_mapping(document.get("components"), "schemas")
+    schemas = read_mapping(document.get("components"), "schemas")
     outdated = []
     for resource in (ROLLBACKS, CANARY_REVISIONS):
         schema = schemas.get(f"dev.pullback.{resource.version}.{resource.kind}")
-        version = _VERSION.search(status_fields.read_text(schema, "description"))
-        if status_fields.read_mapping(schema, "properties") and (version is None or int(version[1]) < SCHEMA_VERSION):
+        version = _VERSION.search(read_text(schema, "description"))
+        if read_mapping(schema, "properties") and (version is None or int(version[1]) < SCHEMA_VERSION):
             outdated.append(resource.kind)
     if not outdated:
         return ""

@@ -19,8 +19,7 @@ import cattrs
 from cattrs import gen
 from pydantic.alias_generators import to_camel
 
-from daemon.kubernetes import status_fields
-from daemon.kubernetes.records import verdict_fields
+from daemon.kubernetes.records import status_fields, verdict_fields
 from daemon.model import configuration, overrule, revision, rollback, rollback_status, route
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckState, ImageDigest
@@ -28,6 +27,7 @@ from daemon.model.notice import DeliveryState
 from daemon.model.pod_start import StartCause
 from daemon.model.verdict import CanaryVerdict
 from daemon.util.parsing import formats, json_reader, lenient
+from daemon.util.parsing.fields import as_number, as_text, read_enum
 
 T = TypeVar("T")
 
@@ -106,7 +106,7 @@ def _build_section_reader(kind: type) -> Callable[[Any, Any], Any]:
     fields = [field for field in dataclasses.fields(kind) if field.compare]
     renames: dict[str, Any] = {field.name: gen.override(rename=_name(kind, field.name)) for field in fields}
     if kind is revision.TimelineEntry:
-        renames["count"] = gen.override(struct_hook=lambda count, _: max(1, int(status_fields.as_number(count) or 0)))
+        renames["count"] = gen.override(struct_hook=lambda count, _: max(1, int(as_number(count) or 0)))
     structure: Any = gen.make_dict_structure_fn(kind, _converter, **renames)
     required = dict.fromkeys(_name(kind, field.name) for field in fields if field.default is dataclasses.MISSING)
     return lambda stored, _: structure({**required, **lenient.mapping(stored)}, kind)
@@ -179,22 +179,22 @@ def _require(value: T | None) -> T:
 
 
 def _read_state(stored: Any, kind: Any) -> Any:
-    return _require(status_fields.read_enum(kind, stored, _UNKNOWN.get(kind)))
+    return _require(read_enum(kind, stored, _UNKNOWN.get(kind)))
 
 
 def _read_route(stored: Any) -> route.RouteRef:
-    kind, _, path = status_fields.as_text(stored).partition(" ")
+    kind, _, path = as_text(stored).partition(" ")
     return route.RouteRef(kind, *path.partition("/")[::2])
 
 
 _SINGLE_VALUES: Mapping[Any, tuple[Callable[[Any], Any], Callable[[Any], Any]]] = {
-    str: (status_fields.as_text, str),
+    str: (as_text, str),
     bool: (lambda stored: stored is True, bool),
-    int: (lambda stored: int(status_fields.as_number(stored) or 0), int),
-    float: (lambda stored: float(_require(status_fields.as_number(stored))), lambda number: number),
+    int: (lambda stored: int(as_number(stored) or 0), int),
+    float: (lambda stored: float(_require(as_number(stored))), lambda number: number),
     datetime.datetime: (lambda stored: _require(formats.parse_time(stored)), formats.format_time),
     route.RouteRef: (_read_route, str),
-    CanaryRef: (lambda stored: CanaryRef(*status_fields.as_text(stored).partition("/")[::2]), str),
+    CanaryRef: (lambda stored: CanaryRef(*as_text(stored).partition("/")[::2]), str),
     CanaryVerdict: (lambda stored: verdict_fields.read(lenient.mapping(stored)), verdict_fields.write),
     overrule.JudgedVersion: (lambda stored: overrule.read_judged_version(lenient.text(stored)), lambda one: one.dump()),
     configuration.ConfigHistory: (

@@ -4,16 +4,16 @@ import dataclasses
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.kubernetes import status_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
-from daemon.kubernetes.records import record_codec
+from daemon.kubernetes.records import record_codec, status_fields
 from daemon.migrations import names, records
 from daemon.model.canary import CanaryRef
 from daemon.model.resources import CANARY_REVISIONS, CONTROLLER_KINDS
 from daemon.model.revision import CanaryRevision, Changes, NewRevision, changes
 from daemon.traffic.ownership import DAEMON
 from daemon.util import errors
+from daemon.util.parsing.fields import read_mapping, read_text, read_texts
 
 CANARY_LABEL = "pullback.dev/record-of"
 _FIRST_CONFIG_HASH = "pullback.dev/first-config-hash"
@@ -114,9 +114,9 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
     """Parses an object. Unknown and unreadable values are left out."""
     document = records.upgrade_revision(document)
     metadata = document["metadata"]
-    spec, status = status_fields.read_mapping(document, "spec"), status_fields.read_mapping(document, "status")
+    spec, status = read_mapping(document, "spec"), read_mapping(document, "status")
     namespace = metadata.get("namespace", "")
-    canary_name = status_fields.read_text(status_fields.read_mapping(spec, "canaryRef"), "name")
+    canary_name = read_text(read_mapping(spec, "canaryRef"), "name")
     record = CanaryRevision(
         namespace=namespace,
         name=metadata["name"],
@@ -125,10 +125,10 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
         created_at=status_fields.read_creation_time(metadata),
         canary=CanaryRef(namespace, canary_name),
         has_owner=bool(metadata.get("ownerReferences")),
-        template_hash=status_fields.read_text(spec, "templateHash"),
-        images=status_fields.read_texts(spec, "images"),
-        version=status_fields.read_text(spec, "version"),
-        first_config_hash=status_fields.read_text(metadata.get("annotations"), _FIRST_CONFIG_HASH),
+        template_hash=read_text(spec, "templateHash"),
+        images=read_texts(spec, "images"),
+        version=read_text(spec, "version"),
+        first_config_hash=read_text(metadata.get("annotations"), _FIRST_CONFIG_HASH),
         canary_kind=status_fields.read_canary_kind(spec.get("canaryRef")),
         **record_codec.read_fields(CanaryRevision, status, _STATUS),
     )

@@ -9,10 +9,9 @@ import datetime
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.kubernetes import status_fields
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.object_parser import object_parser
-from daemon.kubernetes.records import record_codec
+from daemon.kubernetes.records import record_codec, status_fields
 from daemon.migrations import names, records
 from daemon.model.canary import CanaryRef
 from daemon.model.controller_failure import ControllerFailure, FailureKind
@@ -32,6 +31,7 @@ from daemon.model.rollback_status import Cleanup
 from daemon.traffic.ownership import DAEMON
 from daemon.util import errors
 from daemon.util.parsing import formats
+from daemon.util.parsing.fields import read_enum, read_mapping, read_text, read_text_mapping
 from daemon.util.parsing.text import without_credentials
 
 RECEIVED_AT = "pullback.dev/received-at"
@@ -188,11 +188,11 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
     """Parses an object that Pullback or a person has created. A field of an unexpected type counts as empty."""
     document = records.upgrade_rollback(document)
     metadata = document["metadata"]
-    spec, status = status_fields.read_mapping(document, "spec"), status_fields.read_mapping(document, "status")
-    annotations = status_fields.read_text_mapping(metadata, "annotations")
+    spec, status = read_mapping(document, "spec"), read_mapping(document, "status")
+    annotations = read_text_mapping(metadata, "annotations")
     namespace = metadata.get("namespace", "")
     created_at = status_fields.read_creation_time(metadata)
-    canary_ref = status_fields.read_mapping(spec, "canaryRef")
+    canary_ref = read_mapping(spec, "canaryRef")
     defaults = {"phase": RollbackPhase.PENDING, "judgedVersion": annotations.get(JUDGED_VERSION)}
     stored_status = defaults | {name: value for name, value in status.items() if value}
     return Rollback(
@@ -201,28 +201,28 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
         uid=str(metadata.get("uid", "")),
         resource_version=str(metadata.get("resourceVersion", "")),
         created_at=created_at,
-        canary=CanaryRef(namespace, status_fields.read_text(canary_ref, "name")),
+        canary=CanaryRef(namespace, read_text(canary_ref, "name")),
         canary_kind=status_fields.read_canary_kind(canary_ref),
-        revision=status_fields.read_text(spec, "revision") or status_fields.read_text(status, "revision"),
-        trigger=status_fields.read_enum(Trigger, spec.get("trigger"), Trigger.MANUAL),
-        reason=status_fields.read_text(spec, "reason"),
-        requested_by=status_fields.read_text(spec, "requestedBy"),
+        revision=read_text(spec, "revision") or read_text(status, "revision"),
+        trigger=read_enum(Trigger, spec.get("trigger"), Trigger.MANUAL),
+        reason=read_text(spec, "reason"),
+        requested_by=read_text(spec, "requestedBy"),
         alert=_read_alert(spec.get("alert")),
-        failure=_read_failure(status_fields.read_mapping(spec, "failure")),
+        failure=_read_failure(read_mapping(spec, "failure")),
         dry_run=bool(spec.get("dryRun")),
         is_drill=bool(spec.get("drill")),
-        severity=status_fields.read_enum(Severity, spec.get("severity"), None),
+        severity=read_enum(Severity, spec.get("severity"), None),
         timeline=_read_timeline(status, annotations, created_at),
-        released_by=status_fields.read_text(annotations, RELEASED_BY).strip(),
-        released_reason=status_fields.read_text(annotations, RELEASED_REASON).strip(),
+        released_by=read_text(annotations, RELEASED_BY).strip(),
+        released_reason=read_text(annotations, RELEASED_REASON).strip(),
         cleanup=_read_cleanup(status.get("cleanup"), namespace),
         **record_codec.read_fields(StatusPatch, stored_status, _STATUS - {"revision", "seconds_to_zero", "cleanup"}),
     )
 
 
 def _read_failure(section: Mapping[str, Any]) -> ControllerFailure | None:
-    kind = status_fields.read_enum(FailureKind, section.get("kind"), FailureKind.UNKNOWN)
-    return ControllerFailure(kind, status_fields.read_text(section, "check")) if section else None
+    kind = read_enum(FailureKind, section.get("kind"), FailureKind.UNKNOWN)
+    return ControllerFailure(kind, read_text(section, "check")) if section else None
 
 
 def _read_cleanup(section: Any, namespace: str) -> Cleanup | None:

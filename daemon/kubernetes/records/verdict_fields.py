@@ -12,9 +12,10 @@ from typing import Any
 import pydantic
 from pydantic.alias_generators import to_camel
 
-from daemon.kubernetes import status_fields
+from daemon.kubernetes.records import status_fields
 from daemon.model.verdict import CanaryVerdict, Strike, VerdictState
 from daemon.util.parsing import formats
+from daemon.util.parsing.fields import read_enum, read_text
 
 _MAX_REPAIRS = 8
 
@@ -90,8 +91,8 @@ def read(fields: Mapping[str, Any]) -> CanaryVerdict | None:
         else:
             strikes = tuple(Strike(strike.at, strike.evidence, strike.weight) for strike in stored.strikes)
             return CanaryVerdict(**_copy_fields(stored, strikes=strikes))
-    state = status_fields.read_enum(VerdictState, fields.get("state"), VerdictState.UNKNOWN)
-    return CanaryVerdict(state, status_fields.read_text(fields, "evidence"))
+    state = read_enum(VerdictState, fields.get("state"), VerdictState.UNKNOWN)
+    return CanaryVerdict(state, read_text(fields, "evidence"))
 
 
 def _without(document: Any, path: tuple[int | str, ...]) -> Any:

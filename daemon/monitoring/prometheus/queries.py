@@ -31,7 +31,7 @@ Result = TypeVar("Result")
 
 
 class PrometheusTrafficMetrics:
-    """Implements ``protocols.TrafficMetrics`` with one configured query."""
+    """Implements ``TrafficMetrics`` with one configured query."""
 
     def __init__(
         self, session: aiohttp.ClientSession, *, url: str, query: str, timeout: float, access: Access = ANONYMOUS
@@ -129,7 +129,7 @@ PERCENTILES = {ChartMetric.P50: 0.5, ChartMetric.P95: 0.95, ChartMetric.P99: 0.9
 
 
 class PrometheusCanaryMetrics:
-    """Implements ``protocols.CanaryMetrics``."""
+    """Implements ``CanaryMetrics``."""
 
     def __init__(
         self, session: aiohttp.ClientSession, *, url: str, window: float, timeout: float, access: Access = ANONYMOUS

@@ -25,8 +25,8 @@ from daemon.oncall.notices.notice_task import DeliveryQueue, RevisionNotices
 from daemon.oncall.notices.policy import notice_plan, revision_notices
 from daemon.oncall.status.query_service import QueryService
 from daemon.revert import configuration
-from daemon.revert.configuration import RevertClient
 from daemon.revert.policy import ChosenVersion
+from daemon.revert.protocols import RevertClient
 from daemon.revert.task import Reverter, run_until_ended
 from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy import messages

@@ -10,7 +10,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import CONFIG_MAPS, ROLLBACKS
 from daemon.model.rollback import Rollback, Trigger
 from daemon.revert.clients import KubernetesRevertClient
-from daemon.revert.configuration import RevertClient
+from daemon.revert.protocols import RevertClient
 from daemon.traffic.ownership import USER
 
 

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from typing import Protocol, TypeGuard
 
 from daemon.cluster.store import Store
-from daemon.model import git_changes, protocols
+from daemon.model import git_changes
 from daemon.model.canary import Canary, Workload
 from daemon.model.field_owner import FieldOwner, Undo
 from daemon.model.git_changes import Commit
@@ -13,6 +13,7 @@ from daemon.model.gitops import COMPARISON_DELAY
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import Route
 from daemon.oncall.actions.user_actions import PlannedRevert
+from daemon.revert.protocols import RevertClient
 from daemon.traffic.routing import routes
 from daemon.util import errors
 from daemon.util.parsing import text
@@ -84,7 +85,7 @@ async def find_revert_commits(owners: Owners, plan: PlannedRevert, *, suspends: 
 
 
 async def verify_revert(
-    owners: Owners, reverts: protocols.RevertClient, plan: PlannedRevert, *, suspends: bool, wait: float
+    owners: Owners, reverts: RevertClient, plan: PlannedRevert, *, suspends: bool, wait: float
 ) -> dict[str, str]:
     """The ``state`` and the ``detail`` of a revert that has not lasted, or will not. Empty for any other."""
     owner = None if plan.is_deployed else await owners.of_template(plan.canary)

@@ -17,9 +17,9 @@ from daemon.model.rollback import Rollback
 from daemon.oncall.status.query_service import CanaryStatus
 from daemon.release.gates.policy import approvals
 from daemon.revert import configuration
-from daemon.revert.configuration import RevertClient
 from daemon.revert.policy import ChosenVersion, decision
 from daemon.revert.policy.restoration import NOTHING, Restoration
+from daemon.revert.protocols import RevertClient
 from daemon.revert.task import read_facts
 from daemon.rollback.policy import messages
 from daemon.traffic.controllers.kinds import controller_of

@@ -18,6 +18,7 @@ from daemon.model.resources import DEPLOYMENTS, ObjectKind
 from daemon.model.route import RouteRef
 from daemon.oncall.accounts import alerts
 from daemon.oncall.notices.policy.revision_notices import build_page
+from daemon.oncall.notices.protocols import Notifier
 from daemon.rollback.policy.evaluation import would_roll_back
 from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.util import errors
@@ -84,7 +85,7 @@ class AlertNotices:
 
     def __init__(
         self,
-        channels: Mapping[str, protocols.Notifier],
+        channels: Mapping[str, Notifier],
         observer: protocols.Observer,
         severity: Severity,
         selects: Callable[[str, CanaryRef, Severity], bool],

@@ -4,8 +4,8 @@ import dataclasses
 import re
 from collections.abc import Mapping
 
-from daemon.model import protocols
 from daemon.model.notice import Notice
+from daemon.oncall.notices.protocols import Notifier
 from daemon.util.parsing.text import ELLIPSIS, to_single_line
 
 _KEPT_START, _KEPT_END = 14, 16
@@ -26,17 +26,15 @@ def find_name(external_labels: Mapping[str, str]) -> str:
     return min(whole, whole[:_KEPT_START] + ELLIPSIS + whole[-_KEPT_END:], key=len)
 
 
-def add_to_channels(
-    channels: Mapping[str, protocols.Notifier], external_labels: Mapping[str, str]
-) -> Mapping[str, protocols.Notifier]:
+def add_to_channels(channels: Mapping[str, Notifier], external_labels: Mapping[str, str]) -> Mapping[str, Notifier]:
     cluster = find_name(external_labels)
     return {name: _NamingNotifier(channel, cluster) for name, channel in channels.items()} if cluster else channels
 
 
 class _NamingNotifier:
-    """Implements ``protocols.Notifier`` around another one."""
+    """Implements ``Notifier`` around another one."""
 
-    def __init__(self, channel: protocols.Notifier, cluster: str) -> None:
+    def __init__(self, channel: Notifier, cluster: str) -> None:
         self._channel = channel
         self._cluster = cluster
         self.style = channel.style

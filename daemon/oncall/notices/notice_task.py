@@ -21,6 +21,7 @@ from daemon.model.notice import DeliveryState, Notice, NoticeSummary, Severity
 from daemon.model.revision import CanaryRevision, GateRecord, list_recent
 from daemon.model.rollback import Rollback, StatusPatch
 from daemon.oncall.notices.policy import notice_plan, revision_notices, rollback_summary, unapproved
+from daemon.oncall.notices.protocols import Notifier
 from daemon.oncall.notices.rollback_reader import read_summary
 from daemon.oncall.notices.selection import is_selected
 from daemon.oncall.notices.unstored_deliveries import UnstoredDeliveries
@@ -46,7 +47,7 @@ class DeliveryQueue:
     def __init__(
         self,
         name: str,
-        channel: protocols.Notifier,
+        channel: Notifier,
         *,
         observer: protocols.Observer,
         clock: system.Clock,

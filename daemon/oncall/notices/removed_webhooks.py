@@ -12,6 +12,7 @@ from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.notice import NoticeSummary, RollbackState, Severity
 from daemon.oncall.notices.policy.revision_notices import build_warning
+from daemon.oncall.notices.protocols import Notifier
 from daemon.util import errors, system
 
 _KEY = "webhooks-removed"
@@ -47,7 +48,7 @@ def summarize(canary: Canary, severity: Severity, now: datetime.datetime) -> Not
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class RemovedWebhookNotices:
-    channels: Mapping[str, protocols.Notifier]
+    channels: Mapping[str, Notifier]
     selects: Callable[[str, CanaryRef], bool]
     severity: Severity
     clock: system.Clock

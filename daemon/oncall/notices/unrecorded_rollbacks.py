@@ -20,6 +20,7 @@ from daemon.model.protocols import Observer
 from daemon.model.steps import CreateRollback, StepResult, UpdateRollback
 from daemon.oncall.notices import alerts_without_canary
 from daemon.oncall.notices.policy import unrecorded_notices
+from daemon.oncall.notices.protocols import Notifier
 from daemon.oncall.notices.selection import is_selected
 from daemon.rollback.policy.active_rollback import ActiveRollback
 from daemon.rollback.reconcile_state import ReconcileStates
@@ -68,7 +69,7 @@ class UnrecordedRollbacks(Observer):
         store: Store,
         states: ReconcileStates,
         snapshots: SnapshotBuilder,
-        channels: Mapping[str, protocols.Notifier],
+        channels: Mapping[str, Notifier],
         observer: protocols.Observer,
         random_source: system.Random,
         clock: system.Clock,

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 from daemon.cluster.store import Store
 from daemon.cluster.whole_records import ReadWhole
-from daemon.model import measurements, protocols
+from daemon.model import measurements
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.measurements import (
     ChartMetric,
@@ -25,6 +25,7 @@ from daemon.model.rollback import Rollback, Trigger
 from daemon.monitoring.request_metrics.description import RequestDescription, select_sources
 from daemon.oncall.status.policy import canary_health, comparison_views, last_requests, release_time
 from daemon.oncall.status.policy.comparison_views import round_figure
+from daemon.oncall.status.protocols import CanaryMetrics
 from daemon.util import errors, system
 from daemon.util.concurrency.time_slices import iterate_in_slices
 
@@ -58,7 +59,7 @@ class ChartService:
         self,
         *,
         store: Store,
-        metrics: protocols.CanaryMetrics | None,
+        metrics: CanaryMetrics | None,
         criteria: Callable[[Canary, float], Sequence[CriterionQuery]],
         clock: system.Clock,
         read_whole: ReadWhole,

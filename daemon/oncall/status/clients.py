@@ -5,9 +5,9 @@ from typing import Any
 
 from daemon.detection.clients.pod_client import select_pods
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.status_fields import read_integer, read_list, read_mapping, read_text
 from daemon.model.canary import Canary, Workload
 from daemon.model.resources import PODS
+from daemon.util.parsing.fields import read_integer, read_list, read_mapping, read_text
 
 _MAX_PODS = 50
 

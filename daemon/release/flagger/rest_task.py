@@ -19,6 +19,7 @@ from daemon.model.weights import is_same_weight
 from daemon.release.flagger import first_weight
 from daemon.release.flagger.policy import rest
 from daemon.release.flagger.policy.rest import RestFacts
+from daemon.release.flagger.protocols import FlaggerClient
 from daemon.release.gates.gate_service import GateService
 from daemon.rollback.context import Task, TaskContext
 from daemon.traffic.controllers.kinds import controller_of
@@ -43,7 +44,7 @@ class RestTask(Task):
         context: TaskContext,
         *,
         gates: GateService,
-        flagger: protocols.FlaggerClient,
+        flagger: FlaggerClient,
         observer: protocols.Observer,
     ) -> None:
         super().__init__(context)

@@ -7,6 +7,7 @@ from daemon.model import annotations, protocols, webhook_copy
 from daemon.model.canary import Canary, CanaryRef
 from daemon.release.flagger.policy import upkeep
 from daemon.release.flagger.policy.upkeep import Step, Upkeep
+from daemon.release.flagger.protocols import FlaggerClient
 from daemon.rollback.context import Task, TaskContext
 from daemon.util import errors
 
@@ -22,7 +23,7 @@ class UpkeepTask(Task):
         self,
         context: TaskContext,
         *,
-        flagger: protocols.FlaggerClient,
+        flagger: FlaggerClient,
         is_protected: Callable[[Canary], bool],
         report: Callable[[Canary], Awaitable[None]],
         observer: protocols.Observer,

@@ -14,6 +14,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from daemon.model import protocols
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, WebhookType
+from daemon.release.gates.protocols import Check
 from daemon.util import errors, system
 from daemon.util.concurrency.turns import Turns
 from daemon.util.parsing.formats import describe_duration
@@ -79,7 +80,7 @@ class CheckRunner:
     def __init__(
         self,
         *,
-        checks: Mapping[str, protocols.Check],
+        checks: Mapping[str, Check],
         clock: system.Clock,
         observer: protocols.Observer,
         timing: CheckTiming,
@@ -187,7 +188,7 @@ class CheckRunner:
 
     # -- one run
 
-    def _is_due(self, entry: _Entry, check: protocols.Check) -> bool:
+    def _is_due(self, entry: _Entry, check: Check) -> bool:
         if entry.result is None:
             return True
         if check.once and entry.result.state is CheckState.PASSED:

@@ -28,7 +28,7 @@ from daemon.util.parsing.lenient import at
 
 
 class KubernetesRevertClient:
-    """Implements ``configuration.RevertClient``."""
+    """Implements ``RevertClient``."""
 
     def __init__(self, client: KubernetesClient, find_actor: Callable[[Canary], Actor]) -> None:
         """``find_actor`` returns the actor for which objects of a canary are written."""

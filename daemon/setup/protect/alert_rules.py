@@ -9,7 +9,6 @@ import yarl
 
 from daemon.cluster.store import Store
 from daemon.detection.sampling.gateway_reader import separate_services
-from daemon.kubernetes.status_fields import read_list
 from daemon.model.measurements import MeasuredPod
 from daemon.model.resources import PODS, SERVICES
 from daemon.monitoring.prometheus import request_series
@@ -45,6 +44,7 @@ from daemon.setup.protect.gateways.search import Gateway
 from daemon.setup.protect.monitoring import Endpoint
 from daemon.setup.protect.prometheus_operator import POD_MONITORS, SERVICE_MONITORS, Operator
 from daemon.util import errors
+from daemon.util.parsing.fields import read_list
 from daemon.util.parsing.lenient import sequence
 
 _SCRAPE_SECONDS = 15

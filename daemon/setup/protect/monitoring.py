@@ -13,7 +13,6 @@ import yarl
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.port_forward import PodPort, find_pods_at, name_pod
-from daemon.kubernetes.status_fields import read_mapping, read_text
 from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.monitoring.access import ANONYMOUS, Access
 from daemon.monitoring.prometheus.api import describe_missing_data
@@ -24,6 +23,7 @@ from daemon.setup.protect.changes import MissingError
 from daemon.util import errors
 from daemon.util.http import http_responses
 from daemon.util.parsing import strict_yaml
+from daemon.util.parsing.fields import read_mapping, read_text
 from daemon.util.parsing.lenient import at, mapping, sequence
 
 _PROGRAMS = {

@@ -4,10 +4,10 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.kubernetes.status_fields import read_list, read_mapping
 from daemon.model import alert
 from daemon.model.canary import Canary
 from daemon.monitoring.alertmanager import alert_delivery, alert_routing
+from daemon.util.parsing.fields import read_list, read_mapping
 
 ALERT_NAMES = "Canary.+"
 _OF_ONE_SERVER = re.compile(r"replica|shard")

@@ -21,6 +21,7 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.gate import CheckResult, CheckState, CheckTarget
 from daemon.model.route import Backend, CanaryBackends
 from daemon.release.gates import checks
+from daemon.release.gates.protocols import RequestComparison
 
 CANARY = Canary(
     ref=CanaryRef("shop", "podinfo"),
@@ -74,7 +75,7 @@ async def check_dependencies(
     kubeconfig: Path | None = None,
     prometheus_url: str = "",
     firing: protocols.AlertQuery | None = None,
-    requests: protocols.RequestComparison | None = None,
+    requests: RequestComparison | None = None,
     correlate: Callable[[Mapping[str, str]], CanaryRef | None] = lambda _: None,
 ) -> AsyncIterator[checks.CheckDependencies]:
     """Create the dependencies of checks. Without a kubeconfig, there is no Kubernetes client."""

@@ -13,10 +13,10 @@ import aiohttp
 
 from daemon.app.dependencies import SystemClock
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import protocols
 from daemon.model.account import Account
 from daemon.model.notice import Fact, Link, Notice, NoticeAction, NoticeSummary, RollbackState, Severity
 from daemon.oncall.notices import notifiers
+from daemon.oncall.notices.protocols import Notifier
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from daemon.util import system
 from tests.support.servers import notifier_servers
@@ -154,7 +154,7 @@ class ChannelSetup:
     """A notifier and its fake server."""
 
     kind: str
-    channel: protocols.Notifier
+    channel: Notifier
     fail: Callable[[notifier_servers.Fault], None]
     shown: Callable[[], Sequence[str]]
     """What the service shows. Each message, incident or event is one text with all its fields."""

@@ -68,7 +68,7 @@ class _Replica(protocols.Observer):
 
 
 class _Pods:
-    """Implements ``protocols.PodClient`` and ``protocols.PodMetrics``."""
+    """Implements ``PodClient`` and ``PodMetrics``."""
 
     def __init__(self) -> None:
         self.reads = 0

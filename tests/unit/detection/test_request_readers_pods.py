@@ -15,7 +15,7 @@ _SIDECAR, _APPLICATION = "istio_requests_total", "http_requests_total"
 
 
 class _Cluster:
-    """Implements ``protocols.PodClient`` and ``protocols.PodMetrics``. ``counters`` are those of the pods that run."""
+    """Implements ``PodClient`` and ``PodMetrics``. ``counters`` are those of the pods that run."""
 
     def __init__(self) -> None:
         self.counters: dict[str, RequestCounters | None] = {}

@@ -12,7 +12,7 @@ import aiohttp
 import pydantic
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import protocols
+from daemon.oncall.notices.protocols import Notifier
 from daemon.settings.fields import SelectorOptions, import_kinds, parse_entries, parse_seconds
 from daemon.util import system
 
@@ -41,7 +41,7 @@ class NotifierKind(Protocol):
     """The value of ``kind`` in the configuration."""
     Options: type[NotifierOptions]
 
-    def build(self, options: Any, dependencies: NotifierDependencies) -> protocols.Notifier:
+    def build(self, options: Any, dependencies: NotifierDependencies) -> Notifier:
         """``options`` is an instance of ``Options``."""
         ...
 
@@ -56,9 +56,7 @@ def validate(channels: Mapping[str, Mapping[str, Any]]) -> None:
     parse_entries(channels, find_kinds(), SETTING)
 
 
-def build(
-    channels: Mapping[str, Mapping[str, Any]], dependencies: NotifierDependencies
-) -> dict[str, protocols.Notifier]:
+def build(channels: Mapping[str, Mapping[str, Any]], dependencies: NotifierDependencies) -> dict[str, Notifier]:
     """Builds a notifier for each configured channel, by name. Raises ConfigurationError like ``validate``."""
     entries = parse_entries(channels, find_kinds(), SETTING)
     return {name: kind.build(parsed, dependencies) for name, (kind, parsed) in entries.items()}

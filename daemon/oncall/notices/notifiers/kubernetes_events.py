@@ -35,7 +35,7 @@ def build(options: Options, dependencies: NotifierDependencies) -> "EventsNotifi
 
 
 class EventsNotifier:
-    """Implements ``protocols.Notifier``. A reference is the name of the last event."""
+    """Implements ``Notifier``. A reference is the name of the last event."""
 
     style = ChannelStyle.EVENTS
     closes_incidents = False

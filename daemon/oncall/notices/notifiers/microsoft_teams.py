@@ -42,7 +42,7 @@ def build(options: Options, dependencies: NotifierDependencies) -> "TeamsNotifie
 
 
 class TeamsNotifier:
-    """Implements ``protocols.Notifier``. A reference is the state that the last card shows."""
+    """Implements ``Notifier``. A reference is the state that the last card shows."""
 
     style = ChannelStyle.CHAT
     closes_incidents = False

@@ -70,7 +70,7 @@ def build(options: Options, dependencies: NotifierDependencies) -> "OpsgenieNoti
 
 
 class OpsgenieNotifier:
-    """Implements ``protocols.Notifier``. A reference is the alias of the alert."""
+    """Implements ``Notifier``. A reference is the alias of the alert."""
 
     style = ChannelStyle.INCIDENT
 

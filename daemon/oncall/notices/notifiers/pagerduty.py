@@ -48,7 +48,7 @@ def build(options: Options, dependencies: NotifierDependencies) -> "PagerDutyNot
 
 
 class PagerDutyNotifier:
-    """Implements ``protocols.Notifier``. A reference is the ``dedup_key`` of the incident."""
+    """Implements ``Notifier``. A reference is the ``dedup_key`` of the incident."""
 
     style = ChannelStyle.INCIDENT
 

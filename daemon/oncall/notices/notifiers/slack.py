@@ -113,7 +113,7 @@ def build(options: Options, dependencies: NotifierDependencies) -> "SlackNotifie
 
 
 class SlackNotifier:
-    """Implements ``protocols.Notifier``. A reference is ``<channel id>:<ts>`` of the message about the rollback."""
+    """Implements ``Notifier``. A reference is ``<channel id>:<ts>`` of the message about the rollback."""
 
     style = ChannelStyle.CHAT
     closes_incidents = False
@@ -251,7 +251,7 @@ class SlackClient:
     async def call(
         self, method: Callable[..., Awaitable["AsyncSlackResponse"]], **arguments: Any
     ) -> "AsyncSlackResponse":
-        """Raises NotFound if the message does not exist any more, and the errors of ``protocols.Notifier``."""
+        """Raises NotFound if the message does not exist any more, and the errors of ``Notifier``."""
         from slack_sdk.errors import SlackApiError  # noqa: PLC0415
 
         self.api.token = self._token.read()

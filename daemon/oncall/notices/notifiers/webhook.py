@@ -49,7 +49,7 @@ def build(options: Options, dependencies: NotifierDependencies) -> "WebhookNotif
 
 
 class WebhookNotifier:
-    """Implements ``protocols.Notifier``. A reference is the last ``Idempotency-Key``."""
+    """Implements ``Notifier``. A reference is the last ``Idempotency-Key``."""
 
     style = ChannelStyle.EVENTS
     closes_incidents = False

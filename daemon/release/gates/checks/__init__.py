@@ -23,6 +23,7 @@ from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckState, ImageDigest
 from daemon.monitoring.access import ANONYMOUS, Access
 from daemon.release.gates.checks.known_metrics import KnownMetrics
+from daemon.release.gates.protocols import Check, RequestComparison
 from daemon.settings.fields import KindOptions, import_kinds, parse_entries, parse_seconds, raise_problems
 from daemon.util import errors, system
 from daemon.util.http import http_responses
@@ -61,7 +62,7 @@ class CheckDependencies:
     """The canary that an alert with these labels concerns. None unless there is exactly one."""
     known_metrics: KnownMetrics | None
     """Of ``prometheus_url``."""
-    requests: protocols.RequestComparison | None = None
+    requests: RequestComparison | None = None
     """None if ``detection.mode`` is off."""
     secret_patterns: tuple[Pattern, ...] = dataclasses.field(default_factory=lambda: compile_patterns(DEFAULT_PATTERNS))
     """Secrets to remove from the output of a canary, a Job or a server."""
@@ -78,7 +79,7 @@ class CheckKind(Protocol):
     """The value of ``kind`` in the configuration."""
     Options: type[CheckOptions]
 
-    def build(self, name: str, options: Any, dependencies: CheckDependencies) -> protocols.Check:
+    def build(self, name: str, options: Any, dependencies: CheckDependencies) -> Check:
         """Builds the check ``name``. ``options`` is an instance of ``Options``.
 
         Raises ConfigurationError with ``<field>: …`` if ``dependencies`` lacks something that the options need.
@@ -96,9 +97,9 @@ def validate(configured: Mapping[str, Mapping[str, Any]]) -> None:
     parse_entries(configured, find_kinds(), SETTING)
 
 
-def build(configured: Mapping[str, Mapping[str, Any]], dependencies: CheckDependencies) -> dict[str, protocols.Check]:
+def build(configured: Mapping[str, Mapping[str, Any]], dependencies: CheckDependencies) -> dict[str, Check]:
     """Builds all configured checks, by name. Raises ConfigurationError like ``validate``."""
-    checks: dict[str, protocols.Check] = {}
+    checks: dict[str, Check] = {}
     problems: list[str] = []
     for name, (kind, options) in parse_entries(configured, find_kinds(), SETTING).items():
         try:

@@ -56,7 +56,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> "Aler
 
 
 class AlertsCheck:
-    """Implements ``protocols.Check``."""
+    """Implements ``Check``."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies, alerts: protocols.AlertQuery) -> None:
         self._options = options

@@ -154,7 +154,7 @@ class Response:
 
 
 class HttpCheck:
-    """Implements ``protocols.Check``."""
+    """Implements ``Check``."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options

@@ -27,7 +27,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> "Imag
 
 
 class ImageCheck:
-    """Implements ``protocols.Check``."""
+    """Implements ``Check``."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options

@@ -233,7 +233,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> "JobC
 
 
 class JobCheck:
-    """Implements ``protocols.Check``."""
+    """Implements ``Check``."""
 
     def __init__(self, name: str, options: Options, dependencies: CheckDependencies) -> None:
         self._name = name

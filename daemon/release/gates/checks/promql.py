@@ -161,7 +161,7 @@ def chart_query(name: str, configured: Mapping[str, Any], target: CheckTarget) -
 
 
 class PromqlCheck:
-    """Implements ``protocols.Check``."""
+    """Implements ``Check``."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options

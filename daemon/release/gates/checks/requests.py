@@ -7,9 +7,9 @@ from typing import Annotated
 
 import pydantic
 
-from daemon.model import protocols
 from daemon.model.gate import CheckResult, CheckTarget
 from daemon.release.gates.checks import CheckDependencies, CheckOptions
+from daemon.release.gates.protocols import RequestComparison
 from daemon.util import errors
 
 KIND = "requests"
@@ -33,11 +33,11 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> "Requ
 
 
 class RequestsCheck:
-    """Implements ``protocols.Check``."""
+    """Implements ``Check``."""
 
     timeout = 5.0
 
-    def __init__(self, options: Options, comparison: protocols.RequestComparison) -> None:
+    def __init__(self, options: Options, comparison: RequestComparison) -> None:
         self._options = options
         self._comparison = comparison
         self.once = options.once

@@ -125,7 +125,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> "Sign
 
 
 class SignatureCheck:
-    """Implements ``protocols.Check``."""
+    """Implements ``Check``."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options

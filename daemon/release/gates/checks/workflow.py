@@ -114,7 +114,7 @@ class _FailedError(Exception):
 
 
 class WorkflowCheck:
-    """Implements ``protocols.Check``."""
+    """Implements ``Check``."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options

@@ -8,10 +8,10 @@ from typing import Any
 import aiohttp
 import pytest
 
-from daemon.model import protocols
 from daemon.model.account import Account
 from daemon.model.notice import NoticeAction, NoticeSummary, RollbackState
 from daemon.oncall.notices import notifiers
+from daemon.oncall.notices.protocols import Notifier
 from daemon.util import errors
 from tests.support.cluster.api import Cluster
 from tests.support.servers import notifier_setup
@@ -19,7 +19,7 @@ from tests.support.servers.notifier_setup import build_notice
 
 
 @pytest.fixture
-async def channel(cluster: Cluster) -> AsyncIterator[protocols.Notifier]:
+async def channel(cluster: Cluster) -> AsyncIterator[Notifier]:
     async with notifier_setup.notifier_dependencies(cluster.kubeconfig) as dependencies:
         yield notifiers.build({"events": {"kind": "kubernetes-events"}}, dependencies)["events"]
 
@@ -37,7 +37,7 @@ async def events(http: aiohttp.ClientSession, namespace: str) -> list[dict[str, 
 
 
 async def test_the_canary_and_the_rollback_get_one_event_each(
-    channel: protocols.Notifier, http: aiohttp.ClientSession, namespace: str
+    channel: Notifier, http: aiohttp.ClientSession, namespace: str
 ) -> None:
     notice = build_notice(NoticeAction.EVENT, "drift-corrected", summary_in(namespace), text="raised again 2 times")
     reference = await channel.deliver(notice, "before", uncertain=False)
@@ -72,7 +72,7 @@ async def test_the_canary_and_the_rollback_get_one_event_each(
 )
 async def test_the_first_event_and_required_actions_are_warnings(
     reference: str, state: RollbackState, expected: str,
-    channel: protocols.Notifier, http: aiohttp.ClientSession, namespace: str,
+    channel: Notifier, http: aiohttp.ClientSession, namespace: str,
 ) -> None:  # fmt: skip
     await channel.deliver(
         build_notice(NoticeAction.EVENT, summary=summary_in(namespace, state=state)), reference, uncertain=False
@@ -82,7 +82,7 @@ async def test_the_first_event_and_required_actions_are_warnings(
 
 
 async def test_a_repetition_creates_no_second_event(
-    channel: protocols.Notifier, http: aiohttp.ClientSession, namespace: str
+    channel: Notifier, http: aiohttp.ClientSession, namespace: str
 ) -> None:
     for _ in range(2):
         await channel.deliver(build_notice(NoticeAction.EVENT, summary=summary_in(namespace)), "", uncertain=True)
@@ -95,9 +95,7 @@ async def test_a_repetition_creates_no_second_event(
     assert len(await events(http, namespace)) == 4
 
 
-async def test_a_deleted_canary_gets_no_event(
-    channel: protocols.Notifier, http: aiohttp.ClientSession, namespace: str
-) -> None:
+async def test_a_deleted_canary_gets_no_event(channel: Notifier, http: aiohttp.ClientSession, namespace: str) -> None:
     await channel.deliver(
         build_notice(NoticeAction.EVENT, summary=summary_in(namespace, canary_uid="")), "", uncertain=False
     )
@@ -106,7 +104,7 @@ async def test_a_deleted_canary_gets_no_event(
 
 
 async def test_a_notice_without_a_rollback_is_an_event_of_the_canary(
-    channel: protocols.Notifier, http: aiohttp.ClientSession, namespace: str
+    channel: Notifier, http: aiohttp.ClientSession, namespace: str
 ) -> None:
     """An example is a notice about a closed gate, which belongs to a revision."""
     notice = build_notice(NoticeAction.EVENT, summary=summary_in(namespace, record_uid=""))
@@ -118,7 +116,7 @@ async def test_a_notice_without_a_rollback_is_an_event_of_the_canary(
 
 @pytest.mark.parametrize("name", ["a" * 253, "a" * 235 + "." + "b" * 17, "a" * 236])
 async def test_the_longest_names_result_in_valid_events(
-    name: str, channel: protocols.Notifier, http: aiohttp.ClientSession, namespace: str
+    name: str, channel: Notifier, http: aiohttp.ClientSession, namespace: str
 ) -> None:
     await channel.deliver(
         build_notice(NoticeAction.EVENT, summary=summary_in(namespace, record=name, canary=name)), "", uncertain=False
@@ -129,9 +127,7 @@ async def test_the_longest_names_result_in_valid_events(
     assert all(len(one["metadata"]["name"]) <= 253 for one in created)
 
 
-async def test_a_message_has_at_most_1024_bytes(
-    channel: protocols.Notifier, http: aiohttp.ClientSession, namespace: str
-) -> None:
+async def test_a_message_has_at_most_1024_bytes(channel: Notifier, http: aiohttp.ClientSession, namespace: str) -> None:
     await channel.deliver(
         build_notice(NoticeAction.EVENT, summary=summary_in(namespace), text="ü😀" * 900), "", uncertain=False
     )
@@ -139,7 +135,7 @@ async def test_a_message_has_at_most_1024_bytes(
     assert {len(one["message"].encode()) for one in await events(http, namespace)} <= set(range(1018, 1025))
 
 
-async def test_a_deleted_namespace_is_a_permanent_error(channel: protocols.Notifier) -> None:
+async def test_a_deleted_namespace_is_a_permanent_error(channel: Notifier) -> None:
     with pytest.raises(errors.Rejected):
         await channel.deliver(build_notice(NoticeAction.EVENT, summary=summary_in("nowhere")), "", uncertain=False)
 

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from daemon.model import protocols
 from daemon.model.notice import NoticeAction
 from daemon.oncall.notices import notifiers
+from daemon.oncall.notices.protocols import Notifier
 from daemon.util import errors
 from tests.support.servers import notifier_servers, notifier_setup
 from tests.support.servers.notifier_setup import SUMMARY, build_notice
@@ -20,7 +20,7 @@ from tests.support.servers.notifier_setup import SUMMARY, build_notice
 @contextlib.asynccontextmanager
 async def opsgenie_channel(
     folder: Path, **options: Any
-) -> AsyncIterator[tuple[notifier_servers.RecordingOpsgenie, protocols.Notifier]]:
+) -> AsyncIterator[tuple[notifier_servers.RecordingOpsgenie, Notifier]]:
     async with notifier_servers.RecordingOpsgenie() as server, notifier_setup.notifier_dependencies() as dependencies:
         entry = notifier_setup.entry("opsgenie", server.url, folder, **options)
         yield server, notifiers.build({"pager": entry}, dependencies)["pager"]

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from daemon.model import protocols
 from daemon.model.account import Account, Advice
 from daemon.model.notice import Fact, NoticeAction, Severity
 from daemon.oncall.notices import notifiers
+from daemon.oncall.notices.protocols import Notifier
 from daemon.util import errors
 from tests.support.servers import notifier_servers, notifier_setup
 from tests.support.servers.notifier_setup import SUMMARY, build_notice, build_summary
@@ -21,7 +21,7 @@ from tests.support.servers.notifier_setup import SUMMARY, build_notice, build_su
 @contextlib.asynccontextmanager
 async def pagerduty_channel(
     folder: Path, **options: Any
-) -> AsyncIterator[tuple[notifier_servers.RecordingPagerDuty, protocols.Notifier]]:
+) -> AsyncIterator[tuple[notifier_servers.RecordingPagerDuty, Notifier]]:
     async with notifier_servers.RecordingPagerDuty() as server, notifier_setup.notifier_dependencies() as dependencies:
         entry = notifier_setup.entry("pagerduty", server.url, folder, **options)
         yield server, notifiers.build({"pager": entry}, dependencies)["pager"]

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from daemon.model import protocols
 from daemon.model.notice import Fact, Link, NoticeAction, RollbackState
 from daemon.oncall.notices.notifiers import slack_blocks
+from daemon.oncall.notices.protocols import Notifier
 from daemon.util import errors
 from tests.support.servers import notifier_servers, notifier_setup
 from tests.support.servers.notifier_setup import build_notice, build_summary
@@ -20,22 +20,22 @@ from tests.support.servers.slack_channel import slack_channel
 
 
 @pytest.fixture
-async def chat(tmp_path: Path) -> AsyncIterator[tuple[notifier_servers.RecordingSlack, protocols.Notifier]]:
+async def chat(tmp_path: Path) -> AsyncIterator[tuple[notifier_servers.RecordingSlack, Notifier]]:
     async with slack_channel(tmp_path, mention="<!subteam^S0ONCALL>") as made:
         yield made
 
 
-Chat = tuple[notifier_servers.RecordingSlack, protocols.Notifier]
+Chat = tuple[notifier_servers.RecordingSlack, Notifier]
 
 
-async def post(channel: protocols.Notifier, reference: str = "", *, uncertain: bool = False, **changes: Any) -> str:
+async def post(channel: Notifier, reference: str = "", *, uncertain: bool = False, **changes: Any) -> str:
     return await channel.deliver(
         build_notice(NoticeAction.POST, summary=build_summary(**changes)), reference, uncertain=uncertain
     )
 
 
 async def reply(
-    channel: protocols.Notifier, reference: str, text: str = "a remark", *, uncertain: bool = False, **changes: Any
+    channel: Notifier, reference: str, text: str = "a remark", *, uncertain: bool = False, **changes: Any
 ) -> str:
     notice = build_notice(NoticeAction.REPLY, "remark-escalated", build_summary(**changes), text=text)
     return await channel.deliver(notice, reference, uncertain=uncertain)

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from daemon.model import protocols
 from daemon.model.notice import NoticeAction
 from daemon.oncall.notices import notifiers
 from daemon.oncall.notices.notifiers import webhook
+from daemon.oncall.notices.protocols import Notifier
 from daemon.util import errors
 from tests.support.servers import notifier_servers, notifier_setup
 from tests.support.servers.notifier_setup import SUMMARY, build_notice, build_summary
@@ -27,7 +27,7 @@ class StoppedClock:
 @contextlib.asynccontextmanager
 async def webhook_channel(
     folder: Path, **options: Any
-) -> AsyncIterator[tuple[notifier_servers.RecordingWebhook, protocols.Notifier]]:
+) -> AsyncIterator[tuple[notifier_servers.RecordingWebhook, Notifier]]:
     async with (
         notifier_servers.RecordingWebhook() as server,
         notifier_setup.notifier_dependencies(clock=StoppedClock()) as dependencies,

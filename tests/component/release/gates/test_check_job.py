@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from daemon.model import protocols
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckState, CheckTarget
 from daemon.release.gates import checks
+from daemon.release.gates.protocols import Check
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from daemon.util import errors
 from tests.support.cluster.api import Cluster
@@ -50,7 +50,7 @@ spec:
 
 
 @contextlib.asynccontextmanager
-async def build_check(cluster: Cluster, **options: Any) -> AsyncIterator[protocols.Check]:
+async def build_check(cluster: Cluster, **options: Any) -> AsyncIterator[Check]:
     async with check_dependencies(kubeconfig=cluster.kubeconfig) as dependencies:
         entry = {"kind": "job", "config_map": "smoke", "timeout": "20s", **options}
         yield checks.build({"smoke": entry}, dependencies)["smoke"]
@@ -98,7 +98,7 @@ async def finish_job(setup: CanarySetup, job: Json, *, succeeded: bool) -> None:
     await setup.merge(JOBS, f"{job['metadata']['name']}/status", {"status": status})
 
 
-async def run(check: protocols.Check, target: CheckTarget, setup: CanarySetup, *, succeeded: bool) -> CheckResult:
+async def run(check: Check, target: CheckTarget, setup: CanarySetup, *, succeeded: bool) -> CheckResult:
     async with asyncio.TaskGroup() as group:
         running = group.create_task(check.run(target))
         job = await wait_for_job(setup)
@@ -222,7 +222,7 @@ def _target_fields(one: CheckTarget) -> Json:
     return {"ref": one.canary.ref, "uid": one.canary.uid, "template_hash": one.template_hash, "weight": one.weight}
 
 
-async def _run_new(check: protocols.Check, target: CheckTarget, setup: CanarySetup) -> None:
+async def _run_new(check: Check, target: CheckTarget, setup: CanarySetup) -> None:
     async with asyncio.TaskGroup() as group:
         running = group.create_task(check.run(target))
         while not running.done():

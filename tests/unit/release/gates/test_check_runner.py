@@ -12,11 +12,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from daemon.model import protocols
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget
 from daemon.release.gates import check_runner
 from daemon.release.gates.check_runner import CheckRunner, CheckTiming
+from daemon.release.gates.protocols import Check
 from daemon.util import errors
 from tests.support.builders import revision_samples, samples
 from tests.support.simulation.virtual_time import VirtualLoop, VirtualTime
@@ -70,7 +70,7 @@ class Simulation:
         self.loop: VirtualLoop = self.time.loop()
         self.observer = RecordingObserver()
         self.reported = self.observer.results
-        checks: dict[str, protocols.Check] = dict(fakes)
+        checks: dict[str, Check] = dict(fakes)
         observer: Any = self.observer
         self.runner = CheckRunner(checks=checks, clock=self, observer=observer, timing=CheckTiming(retry=30, recheck=5))
 
