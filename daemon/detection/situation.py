@@ -28,7 +28,7 @@ def read_stored(store: Store, canary: Canary, stage: Stage) -> CanaryVerdict | N
     if verdict.memory.release or stage is Stage.IDLE:
         return verdict
     # Before schema version 7, the baseline was what stable had answered during the analysis.
-    baseline = find_baseline(None, read_comparison(record))
+    baseline = find_baseline(read_comparison(record))
     baselines = tuple(store_counters(source, baseline) for source in Source) if baseline else ()
     return dataclasses.replace(verdict, memory=dataclasses.replace(verdict.memory, baselines=baselines))
 

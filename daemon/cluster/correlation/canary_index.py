@@ -332,15 +332,11 @@ class CanaryIndex:
                 yield ref
 
     def check_pod_labels(
-        self, identity: CanaryIdentity, subject: Subject, *, names_pods: bool = False, selected: Collection[str]
+        self, identity: CanaryIdentity, subject: Subject, *, selected: Collection[str]
     ) -> CorrelationResult | None:
-        """The labels that name no object must not mean the stable pods.
-
-        ``names_pods``: another label names the canary pods. ``channel="stable"`` then means something else.
-        """
+        """The labels that name no object must not mean the stable pods."""
         clue = _sides.decide(_sides.read_values(identity, subject, self.reader, selected))
-        is_overruled = names_pods and clue is not None and clue.exactness < Exactness.ROLE
-        return None if is_overruled else _check_side(identity, (), clue)
+        return _check_side(identity, (), clue)
 
     def _explain_no_match(self, subject: Subject, hits: Sequence[_Hit]) -> CorrelationResult:
         if subject.refusal:

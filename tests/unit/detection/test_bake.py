@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from daemon.detection.policy.pods.baseline import Course, find_baseline
+from daemon.detection.policy.pods.baseline import Baseline, Course
 from daemon.detection.policy.requests.harm_run import Level
 from daemon.model.measurements import DetectionLimits
 from tests.support.traffic.release_simulation import poisson
@@ -21,7 +21,7 @@ def bake(change, *, seed=1, rate=25, in_analysis=unchanged, lifetime=0, intended
     """The time and the text of the finding. Stable has served one minute of the analysis, and ``lifetime`` requests."""
     source, course, limits = random.Random(seed), Course(), DetectionLimits(intended_changes=intended)
     stable, earlier = count_at_pod(source, 60 * rate, 0, in_analysis), count_at_pod(source, lifetime, 0, unchanged)
-    baseline = find_baseline(stable, None, earlier)._replace(rate=rate)
+    baseline = Baseline(stable, rate, lifetime=earlier)
     while course.seconds < seconds:
         served = count_at_pod(source, poisson(source, 2 * rate), course.seconds, change)
         course = course.add(served, 2, baseline, limits, share)
@@ -52,7 +52,7 @@ def test_a_version_that_stays_far_slower_is_found_after_two_minutes(seconds, rat
 @pytest.mark.parametrize("seed", range(3))
 def test_a_quiet_service_that_refuses_every_request_is_found_within_30_of_them(rate, seed):
     source, course, limits = random.Random(seed), Course(), DetectionLimits()
-    baseline = find_baseline(count_at_pod(source, 1000, 0, unchanged), None)._replace(rate=rate)
+    baseline = Baseline(count_at_pod(source, 1000, 0, unchanged), rate)
     while course.harms.total.canary.requests < 30:
         served = count_at_pod(source, poisson(source, 2 * rate), course.seconds, lambda _: {"status": 403})
         course = course.add(served, 2, baseline, limits)

@@ -13,7 +13,7 @@ from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCount
 from tests.support.traffic.traffic_models import binomial
 
 MEASURED = Baseline(RequestCounters(1500, 4, duration=60), rate=25)
-STORED = find_baseline(None, StoredComparison(1, (Row("", Answers(), Answers(Counts(1500, 4, 1500, 60_000))),)))
+STORED = find_baseline(StoredComparison(1, (Row("", Answers(), Answers(Counts(1500, 4, 1500, 60_000))),)))
 
 
 def seconds_to_finding(baseline, errors, scanned=0):

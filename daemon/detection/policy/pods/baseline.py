@@ -70,25 +70,23 @@ class _Sample(NamedTuple):
         return EndpointCounters(self.counters.name, 0.0, 0.0).add(self.counters, all_requests / self.all_requests)
 
 
-def find_baseline(
-    stable: RequestCounters | None, stored: StoredComparison | None, lifetime: RequestCounters = NO_COUNTERS
-) -> Baseline | None:
-    """A new leader has only the ``stored`` sums, which do not tell the kinds of harm apart."""
-    course = stored.course if stored else ()
-    requests = sum(one.canary.requests + one.stable.requests for one in course)
-    per_second = requests / max(1, sum(one.end - one.start for one in course))
-    if (stable is None or stable.requests < _MIN_REQUESTS) and stored and stored.rows:
-        counts = stored.rows[0].stable.counts
-        stable = RequestCounters(
-            counts.requests,
-            counts.harmed,
-            duration=(counts.mean_milliseconds or 0.0) / 1000 * counts.requests,
-            abandoned=counts.harmed,
-            statuses=((Status("", Harm.REFUSED), counts.harmed),),
-        )
-    if stable is None or stable.requests < _MIN_REQUESTS:
+def find_baseline(stored: StoredComparison | None) -> Baseline | None:
+    """For a record that has only its comparison, whose sums do not tell the kinds of harm apart."""
+    if stored is None or not stored.rows:
         return None
-    return Baseline(stable, per_second, lifetime=lifetime)
+    counts = stored.rows[0].stable.counts
+    if counts.requests < _MIN_REQUESTS:
+        return None
+    requests = sum(one.canary.requests + one.stable.requests for one in stored.course)
+    seconds = sum(one.end - one.start for one in stored.course)
+    stable = RequestCounters(
+        counts.requests,
+        counts.harmed,
+        duration=(counts.mean_milliseconds or 0.0) / 1000 * counts.requests,
+        abandoned=counts.harmed,
+        statuses=((Status("", Harm.REFUSED), counts.harmed),),
+    )
+    return Baseline(stable, requests / max(1, seconds))
 
 
 def _find_samples(baseline: Baseline) -> dict[str, _Sample]:
