@@ -24,8 +24,8 @@ GIVEN_UP = [("source", 0, "DC"), ("destination", 0, "DC")]
 NO_TLS, EJECTED = [("source", 503, "URX,UF")], [("source", 503, "UH")]
 
 
-def generate(description=WEB, **options):
-    template, stem = alert_rules.share(description, callers=["edge"], **options, bounds_latency=True)
+def generate(description=WEB, *, bounds_latency=True):
+    template, stem = alert_rules.share(description, callers=["edge"], bounds_latency=bounds_latency)
     return RuleSet(template, {"web": stem}).render("shop")
 
 
