@@ -76,7 +76,15 @@ class _Store:
     def workload(self, _: Canary) -> Workload | None:
         return None
 
-    stable_workload = workload
+    stable_workload = notify = workload
+
+    def revisions(self, _: object) -> tuple[()]:
+        return ()
+
+    records = own_routes = routes_to = revisions
+
+    def services(self, _: str) -> dict[str, Any]:
+        return {}
 
 
 class _Pods:

@@ -61,6 +61,7 @@ async def _seconds_to_finding(session, port, clients):
     cluster = SimpleNamespace(
         canaries=lambda: [canary], canary=lambda _: canary, weight=lambda _: 17, is_leading=True, find_pods=find_pods,
         **dict.fromkeys(("workload", "stable_workload", "active_rollback", "notify"), lambda *_: None),
+        **dict.fromkeys(("revisions", "records", "own_routes", "routes_to"), lambda _: ()), services=lambda _: {},
     )  # fmt: skip
     monitor = build_monitor(
         cluster,

@@ -8,7 +8,7 @@ import pytest
 
 from daemon.detection.policy.pods.baseline import Baseline, Course
 from daemon.detection.policy.requests.harm_run import Level
-from daemon.model.measurements import DetectionLimits
+from daemon.model.measurements import DetectionLimits, Harm
 from tests.support.traffic.release_simulation import poisson
 from tests.support.traffic.small_service import count_at_pod
 
@@ -25,7 +25,7 @@ def bake(change, *, seed=1, rate=25, in_analysis=unchanged, lifetime=0, intended
     while course.seconds < seconds:
         served = count_at_pod(source, poisson(source, 2 * rate), course.seconds, change)
         course = course.add(served, 2, baseline, limits, share)
-        for sign in course.find(limits, course):
+        for sign in course.find(limits, course, frozenset(Harm)):
             if sign.level is Level.LASTING:
                 return course.seconds, sign.text
     return math.inf, ""
@@ -56,7 +56,7 @@ def test_a_quiet_service_that_refuses_every_request_is_found_within_30_of_them(r
     while course.harms.total.canary.requests < 30:
         served = count_at_pod(source, poisson(source, 2 * rate), course.seconds, lambda _: {"status": 403})
         course = course.add(served, 2, baseline, limits)
-    assert Level.LASTING in {sign.level for sign in course.find(limits, course)}
+    assert Level.LASTING in {sign.level for sign in course.find(limits, course, frozenset(Harm))}
 
 
 def test_one_far_slower_endpoint_is_named_unless_it_is_declared():

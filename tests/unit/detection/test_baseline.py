@@ -9,7 +9,7 @@ from daemon.detection.policy.pods.baseline import Baseline, Course, find_baselin
 from daemon.detection.policy.pods.states import PodHistory, observe_alone
 from daemon.detection.policy.requests.harm_run import Level
 from daemon.model.comparison import Answers, Counts, Row, StoredComparison
-from daemon.model.measurements import DetectionLimits, MeasuredPod, RequestCounters
+from daemon.model.measurements import DetectionLimits, Harm, MeasuredPod, RequestCounters
 from tests.support.traffic.traffic_models import binomial
 
 MEASURED = Baseline(RequestCounters(1500, 4, duration=60), rate=25)
@@ -21,7 +21,7 @@ def seconds_to_finding(baseline, errors, scanned=0):
     while course.seconds < 600:
         served = RequestCounters(50 + scanned, binomial(source, 50, errors(course.seconds)), rejected=scanned)
         course = course.add(served, 2, baseline, limits)
-        if any(one.level is Level.LASTING for one in course.find(limits, course)):
+        if any(one.level is Level.LASTING for one in course.find(limits, course, frozenset(Harm))):
             return course.seconds
     return math.inf
 

@@ -1,7 +1,6 @@
 """Pullback asks an Istio sidecar for little. The stand-in filters by Envoy's internal names."""
 
 import re
-import time
 
 import aiohttp
 import pytest
@@ -46,7 +45,7 @@ async def test_counters_stay_readable_and_histograms_are_read_rarely(monkeypatch
         pod = pod_client.read_pod(
             {"spec": {"containers": [{"name": "istio-proxy"}]}, "status": status}, port=0, path="/metrics", scraped=None
         )
-        client = PodMetricsClient(session, timeout=30, cpu_time=time.thread_time)
+        client = PodMetricsClient(session, timeout=30, cpu_time=lambda: 0.0)
         first, second = await client.read(pod), await client.read(pod)
     assert second.since(first).requests == peers
     assert bool(second.buckets) is is_timed

@@ -58,7 +58,7 @@ def test_a_slow_proxy_fails_no_canary_that_has_recovered(route_seconds, strikes)
 def test_a_long_release_has_longer_gaps_by_chance(answers, is_clear):
     silence = Silence().add(RequestCounters(50), RequestCounters(200), 10, 20)
     silence = silence.add(RequestCounters(), RequestCounters(60), 3, 20)
-    assert bool(silence.find(0.04, 1.0, has_backlog=False, answers=answers)) is is_clear
+    assert bool(silence.find(0.04, 1.0, has_backlog=False, answers=answers, has_hung=False, has_proxy=True)) is is_clear
 
 
 @pytest.mark.parametrize("seconds", [1.6, 2.2])
