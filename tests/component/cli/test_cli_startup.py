@@ -107,7 +107,7 @@ def test_status_imports_nothing_that_only_the_daemon_needs() -> None:
     )
     code = f"""
 import sys
-from daemon.cli import status
+from daemon.cli.commands import status
 print(*sorted(set(sys.modules) & set({modules!r})))
 """
     assert run_python(code) == "\n"

@@ -201,7 +201,7 @@ async def test_a_waiting_command_shows_progress_on_a_terminal_only(
 
 async def complete(kubeconfig: Path, *words: str, seconds: float = 60.0) -> str:
     """Runs the command of the completion scripts with another time limit, because test computers can be slow."""
-    code = f"from daemon.cli import completion; completion.print_names({list(words)!r}, {seconds})"
+    code = f"from daemon.cli.commands import completion; completion.print_names({list(words)!r}, {seconds})"
     process = await asyncio.create_subprocess_exec(
         sys.executable, "-c", code, cwd=ROOT, env={"KUBECONFIG": str(kubeconfig), "HOME": str(kubeconfig.parent)},
         stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,

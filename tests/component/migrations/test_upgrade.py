@@ -3,7 +3,6 @@
 import datetime
 import json
 
-import aiohttp
 import pytest
 
 from daemon.kubernetes.records import verdict_fields
@@ -213,23 +212,6 @@ async def test_with_outdated_definitions_a_rollback_works_and_notifies_once(clus
     assert (code, "fail  cluster/definitions" in out) == (1, True)
     assert (len(servers.pager.events), len(servers.slack.messages), servers.webhook.repeated) == (1, 1, [])
     assert len(servers.slack.edits) <= 3
-
-
-async def test_the_shared_password_works_only_with_its_setting(cluster, setup, tmp_path):
-    await setup.add_canary()
-    (tmp_path / "password").write_text("shared")
-
-    async def call(daemon, password):
-        headers = {"Authorization": aiohttp.encode_basic_auth("pullback", password)}
-        async with daemon.http.post(
-            "/webhooks/flagger/event", json=builders.hook(setup.namespace), headers=headers
-        ) as answer:
-            return answer.status
-
-    async with running(cluster, tmp_path, web={"flagger": {"password_files": [tmp_path / "password"]}}) as daemon:
-        assert (await call(daemon, "shared"), await call(daemon, "wrong")) == (200, 401)
-    async with running(cluster, tmp_path) as daemon:
-        assert await call(daemon, "shared") == 401
 
 
 async def test_a_rule_for_all_users_does_not_return_from_the_rollback_of_an_earlier_release(

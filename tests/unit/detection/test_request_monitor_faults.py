@@ -133,9 +133,10 @@ def monitored(test):
     ("answer", "text"), [(None, "completed 0 requests"), (404, "refused"), (403, "status 403"), (500, "failed")]
 )
 @monitored
-async def test_a_broken_canary_never_passes_and_is_found_in_15_seconds(release, answer, text):
+async def test_a_broken_canary_never_passes_and_gets_a_strike_in_15_seconds(release, answer, text):
     release.new[0].answer, release.new[0].gauges = answer, "" if answer else "http_requests_in_flight 40\n"
-    assert await release.states(15) == {CheckState.UNDECIDED, CheckState.FAILED}
+    assert await release.states(15) == {CheckState.UNDECIDED}
+    assert release.monitor.verdict(CANARY).is_struck
     assert text in release.check().detail
     assert any(report.startswith(HOLD_PREFIX) for report in release.reports)
 
@@ -262,7 +263,7 @@ async def test_the_hold_ends_after_a_burst(release):
     await release.states(4)
     assert release.reports[-1].startswith(HOLD_PREFIX)
     release.new[0].answer = 200
-    assert CheckState.FAILED not in await release.states(40)
+    assert CheckState.FAILED not in await release.states(70)  # the strike lasts a minute
     assert release.reports[-1].startswith("no finding")
 
 
