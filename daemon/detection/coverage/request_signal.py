@@ -151,12 +151,12 @@ class RequestSignal:
         if self.pods is None:
             return _Source(Link(False, ""))
         new, old = reader.versions if reader is not None else (None, None)
-        is_measured = old is not None and bool(old.answers or old.unreadable)
+        is_measured = old is not None and _has_read(old)
         if old is None or not is_measured:
             old = self._find_sampled(canary) or await self._read(self.pods, canary, stable=True)
         if not has_traffic:
             new = old
-        elif new is None:
+        elif new is None or not _has_read(new):
             new = await self._read(self.pods, canary, stable=False)
         is_cheap = all(min(one.counter.cost.answers, default=0.0) < _CHEAP_SECONDS for one in old.reads.values())
         surveyed = await self._survey.find_split_counter(
@@ -257,6 +257,11 @@ def _combine(pods: _Source, gateways: _Source, *, is_grpc: bool, counts_answers:
 def _see_at_gateways(gateways: _Source, *, is_grpc: bool) -> sight.Faults:
     see = sight.see_together if gateways.link in {_TOGETHER, _MERGED_BY_ENVOY} else sight.see_at_proxy
     return see(sight.add_up_gateways(gateways.counters), is_grpc=is_grpc) if gateways.counters else sight.NOTHING
+
+
+def _has_read(version: VersionReader) -> bool:
+    """Until its first read of a version, the reader of the detection knows nothing about those pods."""
+    return bool(version.answers or version.unreadable)
 
 
 def _compare_versions(canary: VersionReader, stable: VersionReader) -> Link:

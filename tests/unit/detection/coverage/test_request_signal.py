@@ -109,6 +109,12 @@ async def test_during_a_release_only_the_reader_of_the_detection_counts():
     assert "policies" in link.fix
 
 
+async def test_a_canary_that_the_detection_has_not_read_yet_is_not_called_unready():
+    cluster = Cluster(FLASK)
+    cluster.reader = PodReader(cluster, cluster, gateways=None)
+    assert (await cluster.examine(has_traffic=True)).holds
+
+
 async def test_a_survey_of_workers_that_times_out_is_repeated():
     cluster = Cluster(*[FLASK] * 6, errors.Unavailable("no answer within 1 s"))
     assert (await cluster.examine()).holds is None
