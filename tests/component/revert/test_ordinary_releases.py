@@ -5,7 +5,8 @@ import asyncio
 import pytest
 
 from tests.support.builders import objects
-from tests.support.cluster.canary_setup import DEPLOYMENTS
+from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
+from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.revert_setup import image, promoted, ticking
 
 LONG_BAKE = {"policy": {"promotion": {"bake": "3650d", "approval": "none"}}}
@@ -36,13 +37,20 @@ async def test_an_alarm_that_is_over_is_no_evidence_against_stable(cluster, setu
 
 async def test_promote_full_right_after_the_deployment_of_a_hotfix(cluster, setup, tmp_path, pullback):
     """Flagger notices a deployment only at its next interval. The person has named no revision."""
+
+    async def skips_analysis():
+        return (await setup.get(CANARIES, "podinfo"))["spec"].get("skipAnalysis")
+
     async with promoted(cluster, setup, tmp_path) as system:
         await system.simulator.deploy("3")
         command = asyncio.create_task(pullback("promote", "podinfo", "-n", setup.namespace, "--full"))
         await asyncio.wait([command], timeout=4)
+        # The simulated analysis can end between two reads of the command, so Flagger rests until it is told to skip it.
+        await system.tick_until("Progressing")
+        await eventually(skips_analysis)
         async with ticking(system):
             code, out, err = await command
-        assert (code, "already promoted" in out) == (0, False), out + err
+        assert (code, "without its remaining steps" in out) == (0, True), out + err
         assert await image(system, "podinfo-primary") == "podinfo:3"
 
 
