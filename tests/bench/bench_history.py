@@ -1,17 +1,22 @@
 """An old installation beside a new one: memory, the work for a change, each command, and each route of the API.
 
 The API server is the embedded one. Commands and the daemon are processes, and their CPU time is measured.
+The speed of a machine drifts, so the installations take turns, and a figure is the median of its samples.
 """
 
 import asyncio
+import collections
 import contextlib
+import itertools
 import json
 import os
 import pathlib
 import re
 import resource
+import statistics
 import subprocess
 import sys
+from typing import NamedTuple
 
 import aiohttp
 
@@ -37,7 +42,14 @@ _ROUTES = (
 )  # fmt: skip
 _LIMITS = {"daemon, memory": 1.5, "one change": 1.3} | dict.fromkeys(_COMMANDS[:3], 1.3)
 """With 50 releases."""
-_REPEATS = 100
+_DAEMON_SAMPLES, _CHANGES, _REQUESTS = 7, 40, 5
+"""A sample is the mean of so many changes or requests."""
+
+
+class _Installation(NamedTuple):
+    api: KubernetesApi
+    folder: pathlib.Path
+    samples: dict[str, list[float]]
 
 
 def _read_cpu(process):
@@ -108,47 +120,68 @@ async def _wait_until_idle(daemon):
             return
 
 
-async def _measure_daemon(api, folder):
-    async with _run_daemon(folder) as (daemon, http):
-        found = {"daemon, memory": _read_peak(daemon)}
-        before = _read_cpu(daemon)
-        for number in range(_REPEATS):
-            api.patch(
-                "canaries", "app0x", "team0", {"status": {"canaryWeight": 11 + number % 50}}, subresource="status"
-            )
-            await asyncio.sleep(0.05)
-        found["one change"] = (_read_cpu(daemon) - before) / _REPEATS
-        for route in _ROUTES:
-            before = _read_cpu(daemon)
-            for _ in range(10):
-                async with http.get(f"/{route}") as answer:
-                    assert answer.ok, await answer.text()
-                    await answer.read()
-            found[f"GET /{route}"] = (_read_cpu(daemon) - before) / 10
-        return found
+async def _measure_change(api, daemon):
+    before = _read_cpu(daemon)
+    for number in range(_CHANGES):
+        api.patch("canaries", "app0x", "team0", {"status": {"canaryWeight": 11 + number}}, subresource="status")
+        await asyncio.sleep(0.05)
+    return (_read_cpu(daemon) - before) / _CHANGES
 
 
-async def _measure_installation(folder, services, releases):
-    """The commands come second, so that the daemon has recorded the present release in each installation."""
+async def _measure_route(daemon, http, route):
+    before = _read_cpu(daemon)
+    for _ in range(_REQUESTS):
+        async with http.get(f"/{route}") as answer:
+            assert answer.ok, await answer.text()
+            await answer.read()
+    return (_read_cpu(daemon) - before) / _REQUESTS
+
+
+@contextlib.asynccontextmanager
+async def _install(folder, services, releases):
     await asyncio.to_thread(folder.mkdir, parents=True)
     async with KubernetesApi(CRDS, [*_NAMESPACES, "default"], history=1000) as api:
         for number in range(services):
             old_records.add_canary(api, _NAMESPACES[number % len(_NAMESPACES)], f"app{number}x", releases)
         api.kubeconfig(folder / "kubeconfig")
-        found = await _measure_daemon(api, folder)
-        for command in _COMMANDS:
-            found[command], peak = min([await _run_command(folder, command) for _ in range(2)])
-        return found | {"doctor, memory": peak}
+        yield _Installation(api, folder, collections.defaultdict(list))
+
+
+async def _sample_daemons(installations):
+    async with contextlib.AsyncExitStack() as stack:
+        running = [(one, *await stack.enter_async_context(_run_daemon(one.folder))) for one in installations]
+        for one, daemon, _ in running:
+            one.samples["daemon, memory"].append(_read_peak(daemon))
+        for _, (one, daemon, _http) in itertools.product(range(_DAEMON_SAMPLES), running):
+            one.samples["one change"].append(await _measure_change(one.api, daemon))
+        for route, _, (one, daemon, http) in itertools.product(_ROUTES, range(_DAEMON_SAMPLES), running):
+            one.samples[f"GET /{route}"].append(await _measure_route(daemon, http, route))
+
+
+async def _sample_commands(installations):
+    for command in _COMMANDS:
+        for _, one in itertools.product(range(5 if command in _LIMITS else 1), installations):
+            milliseconds, peak = await _run_command(one.folder, command)
+            one.samples[command].append(milliseconds)
+            if command == "doctor":
+                one.samples["doctor, memory"].append(peak)
 
 
 async def measure(folder):
     figures = []
     for services, histories in _SIZES.items():
-        new = await _measure_installation(folder / f"{services}-new", services, 0)
-        for releases in histories:
-            old = await _measure_installation(folder / f"{services}-{releases}", services, releases)
-            for name, value in old.items():
+        async with contextlib.AsyncExitStack() as stack:
+            new, *old = installations = [
+                await stack.enter_async_context(_install(folder / f"{services}-{releases}", services, releases))
+                for releases in (0, *histories)
+            ]
+            # The commands come second, so that the daemon has recorded the present release in each installation.
+            await _sample_daemons(installations)
+            await _sample_commands(installations)
+        for releases, one in zip(histories, old, strict=True):
+            for name, samples in one.samples.items():
                 unit, limit = "MiB" if "memory" in name else "ms", _LIMITS.get(name) if releases == 50 else None
                 label = f"{services} services, {releases} releases: {name}"
-                figures.append(Figure("history", label, value, unit, new[name], "no releases", limit))
+                value, reference = statistics.median(samples), statistics.median(new.samples[name])
+                figures.append(Figure("history", label, value, unit, reference, "no releases", limit))
     return figures

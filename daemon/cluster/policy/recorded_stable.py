@@ -82,6 +82,8 @@ def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], roll
     by_name = {record.revision: record for record in revisions}
     if canary.revision == canary.promoted_revision:
         return _restores_configs(canary, by_name.get(canary.revision), rollbacks)
+    if _is_known_as_new(canary.revision, revisions):
+        return False  # the usual case, and each change of a canary would trace all its releases
     traced = lineage.trace(list_revisions(canary, revisions))
     if not traced.way_back:
         return _follows_unrecorded_release(canary, revisions, rollbacks)
@@ -89,6 +91,13 @@ def _was_replaced_last(canary: Canary, revisions: Sequence[CanaryRevision], roll
     # Without a controller, a revert changes stable at once. Flagger begins a release for it.
     is_serving = canary.has_controller or by_name[serving.name].phase is RevisionPhase.PROMOTED
     return is_serving and last_good.name == canary.revision
+
+
+def _is_known_as_new(revision: str, records: Sequence[CanaryRevision]) -> bool:
+    """Whether the records show promotions, and none of them shows that stable has run this revision."""
+    promoted = {record.revision for record in records if record.last_promoted_at}
+    replaced = {record.stable_template for record in records}
+    return revision not in promoted | replaced and any(record.milestones.promoted_at for record in records)
 
 
 def _precedes_bad(
