@@ -38,6 +38,8 @@ _MAX_ROUTE_WRITES = 32
 
 _ABORT_WAIT_SECONDS = 0.3
 """The longest wait of the routes for the answer to an abort. Before it, the controller would undo their write."""
+_ITERATIONS_OF_WRITE = 2
+"""Of the event loop, until a write has left: the client and aiohttp each start a task for it."""
 _SLOW_STEP_SECONDS = 0.25
 _HAND_OVER_SECONDS = 3.0
 """For all attempts to give restored fields back. The next rollback of this canary waits for the end of the pass."""
@@ -101,7 +103,7 @@ class Executor:
                 return await execute_step(step)
 
         async def execute_after_routes(step: Step) -> StepResult:
-            if routes:
+            for _ in range(_ITERATIONS_OF_WRITE if routes else 0):
                 await asyncio.sleep(0)  # the first route write leaves before the body of a record is built
             return await execute_step(step)
 
