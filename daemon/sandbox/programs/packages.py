@@ -9,15 +9,15 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import fcntl
 import os
 import re
 import shutil
 import tempfile
-import time
 from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+
+import filelock
 
 PACKAGES = ("prometheus", "prometheus-alertmanager")
 # Possible names of each program. Debian renames `alertmanager` to `prometheus-alertmanager`.
@@ -136,18 +136,11 @@ def _find_unpacked(folder: Path) -> AlertingBinaries | None:
 @contextlib.asynccontextmanager
 async def _lock(path: Path) -> AsyncIterator[None]:
     """Hold a lock between processes. The kernel releases it if the process dies."""
-    deadline = time.monotonic() + LOCK_SECONDS
-    with path.open("w") as lock:
-        while True:
-            try:
-                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                break
-            except BlockingIOError:
-                if time.monotonic() > deadline:
-                    reason = f"another process has locked {path} for {LOCK_SECONDS:g} s."
-                    raise PackagesUnavailableError(reason) from None
-                await asyncio.sleep(0.2)
-        yield
+    try:
+        async with filelock.AsyncFileLock(path, timeout=LOCK_SECONDS):
+            yield
+    except filelock.Timeout:
+        raise PackagesUnavailableError(f"another process has locked {path} for {LOCK_SECONDS:g} s.") from None
 
 
 async def _download_alerting(cache: Path, target: Path) -> AlertingBinaries:
