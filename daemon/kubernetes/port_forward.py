@@ -26,6 +26,7 @@ _CHUNK_BYTES = 64 * 1024
 _LOOPBACK = "127.0.0.1"
 _POD_SUFFIX = ".pod.invalid"
 _PROXY_TIMEOUT = aiohttp.ClientTimeout(total=15, sock_read=5)
+"""A firewall between the API server and the nodes drops packets, as on EKS."""
 _PROXY_FAILURES = frozenset({401, 403, 500, 502, 503, 504})
 _REFUSED = "HTTP 403; your role needs the verbs get and create on pods/portforward"
 """kubectl needs only ``create``, because it falls back from a WebSocket to a POST."""
@@ -117,18 +118,30 @@ async def _reach_service(
         # The API server would not pass credentials on.
         if len(names) != 2 or not _PLAIN_HEADERS.issuperset(map(str.lower, request.headers)):
             raise
-        services = f"/api/v1/namespaces/{names[1]}/services"
-        path = f"{services}/{url.scheme}:{names[0]}:{url.port}/proxy{url.raw_path}"
+        path = locate_service_proxy(names[1], names[0], url) + url.raw_path
         with contextlib.suppress(aiohttp.ClientError, OSError):
-            async with await api.send("GET", f"{services}/{names[0]}", {}, None, None, _PROXY_TIMEOUT) as service:
-                if service.status == 404:
-                    service.raise_for_status()  # the host is no Service
+            service = f"/api/v1/namespaces/{names[1]}/services/{names[0]}"
+            async with await api.send("GET", service, {}, None, None, _PROXY_TIMEOUT) as found:
+                if found.status == 404:
+                    found.raise_for_status()  # the host is no Service
             kind = request.headers.get("Content-Type")
-            response = await api.send(request.method, path, url.query, body, kind, _PROXY_TIMEOUT)
-            if response.status not in _PROXY_FAILURES:
-                return response
-            response.close()
+            return await send_through_proxy(api, request.method, path, url.query, body, kind)
         raise
+
+
+def locate_service_proxy(namespace: str, name: str, url: yarl.URL) -> str:
+    """The path at which the API server passes requests on to the scheme and port of ``url`` at this Service."""
+    return f"/api/v1/namespaces/{namespace}/services/{url.scheme}:{name}:{url.port}/proxy"
+
+
+async def send_through_proxy(
+    api: ApiConnection, method: str, path: str, query: Mapping[str, str], body: Any, content_type: str | None
+) -> aiohttp.ClientResponse:
+    """Raises ClientError or OSError, also for a status with which the API server reports its own failure."""
+    response = await api.send(method, path, query, body, content_type, _PROXY_TIMEOUT)
+    if response.status in _PROXY_FAILURES:
+        response.raise_for_status()
+    return response
 
 
 class _Resolver(AbstractResolver):

@@ -12,7 +12,7 @@ import aiohttp
 import yarl
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.port_forward import PodPort, find_pods_at, name_pod
+from daemon.kubernetes.port_forward import PodPort, find_pods_at, locate_service_proxy, name_pod, send_through_proxy
 from daemon.kubernetes.transport.connection import ApiConnection
 from daemon.monitoring.access import ANONYMOUS, Access
 from daemon.monitoring.prometheus.api import describe_missing_data
@@ -22,7 +22,7 @@ from daemon.monitoring.request_metrics.spellings import Series
 from daemon.setup.protect.changes import MissingError
 from daemon.util import errors
 from daemon.util.http import http_responses
-from daemon.util.parsing import strict_yaml
+from daemon.util.parsing import json_reader, strict_yaml
 from daemon.util.parsing.fields import read_mapping, read_text
 from daemon.util.parsing.lenient import at, mapping, sequence
 
@@ -36,10 +36,9 @@ _OPENSHIFT = {"prometheus": ("thanos-querier", 9091), "alertmanager": ("alertman
 """Its other Services name ports on which the programs accept only local connections."""
 _NAME_LABELS = ("app.kubernetes.io/name", "app.kubernetes.io/component", "app")
 _TIMEOUT = aiohttp.ClientTimeout(total=15)
-_PROXY_TIMEOUT = aiohttp.ClientTimeout(total=15, sock_read=5)
-"""A firewall between the API server and the nodes drops packets, as on EKS."""
-_PROXY_FAILURES = frozenset({403, 500, 502, 503, 504})
 _MAX_BYTES = 64 * 1024 * 1024
+_MAX_VALUES = 5_000_000
+"""About what so many bytes of series have."""
 
 Service = Mapping[str, Any]
 
@@ -117,8 +116,7 @@ class Endpoint:
         is_service = suffix == "svc" or f"{self.url.host}.svc" in map(_host, services)
         self.namespace = namespace if is_service else ""
         """Empty unless the address is a Service."""
-        proxy = f"/api/v1/namespaces/{namespace}/services/{self.url.scheme}:{name}:{self.url.port}/proxy"
-        self._proxy = proxy if is_service else ""
+        self._proxy = locate_service_proxy(namespace, name, self.url) if is_service else ""
         self._target = self.url
         """The address for this computer."""
 
@@ -171,9 +169,9 @@ class Endpoint:
     async def call(self, method: str, path: str, body: Any = None, **query: str) -> Any:
         """The JSON of the answer. Raises ExternalError."""
         try:
-            return json.loads(await self._send(method, path, body, query) or "null")
-        except ValueError as error:
-            raise errors.Unavailable(f"{method} {self}{path}: expected JSON") from error
+            return json_reader.loads(await self._send(method, path, body, query) or "null", values=_MAX_VALUES)
+        except json_reader.MalformedJsonError as error:
+            raise errors.Unavailable(f"{method} {self}{path}: cannot read the answer: {error}") from error
 
     async def query(self, text: str) -> Any:
         """An instant query. It is sent as a form, because a URL has a limit."""
@@ -201,11 +199,10 @@ class Endpoint:
         headers, tls = self.access.read_headers(str(self)), self.access.read_tls(str(self))
         if self._proxy and not headers:
             try:
-                proxied = self._api.send(method, self._proxy + path, query, body, kind, _PROXY_TIMEOUT)
-                status, raw = await _read(request, proxied, keep)
-                if status not in _PROXY_FAILURES:
-                    return _require_success(f"{request} through the API server", status, raw)
-                before = f" (through the API server: HTTP {status})"
+                proxied = send_through_proxy(self._api, method, self._proxy + path, query, body, kind)
+                return _require_success(f"{request} through the API server", *await _read(request, proxied, keep))
+            except aiohttp.ClientResponseError as error:
+                before = f" (through the API server: HTTP {error.status})"
             except (aiohttp.ClientError, OSError) as error:
                 before = f" (through the API server: {http_responses.describe(error)})"
             self._proxy = ""
