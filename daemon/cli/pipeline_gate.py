@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from daemon.app.cluster_view import ClusterView
 from daemon.cli import cluster
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.canary import Canary, Workload
 from daemon.model.decision import GateSnapshot
 from daemon.model.gate import WebhookType

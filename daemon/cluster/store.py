@@ -28,7 +28,7 @@ from daemon.cluster.policy.empty_routes import (
     lacks_stable_port,
 )
 from daemon.cluster.policy.replica_canaries import find_declaration
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.cluster.replica_discovery import ReplicaDiscovery
 from daemon.cluster.resting_services import RestingServices
 from daemon.cluster.service_names import ServiceNames

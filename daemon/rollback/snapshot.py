@@ -22,8 +22,8 @@ from daemon.cluster.policy.revisions import (
     is_finishing,
     is_template_replaced,
     is_under_way,
+    read_verdict,
 )
-from daemon.cluster.policy.verdicts import read_verdict
 from daemon.cluster.store import Store
 from daemon.cluster.unreadable_objects import UnreadableObjects
 from daemon.model.alert import Alert

@@ -8,6 +8,7 @@ from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 from daemon.model.route import OriginalValue
+from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.traffic.controllers.kinds import controller_of
 
@@ -15,6 +16,7 @@ ANALYSED_PHASES = frozenset({CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOT
 """Phases in which Flagger's status names the revision under analysis. In ``Waiting`` it names the previous one."""
 MIN_RUN_INTERVAL = datetime.timedelta(seconds=5)
 """Two analyses of one revision start at least this far apart. Replicas that observe one start differ by less."""
+_NO_VERDICT = CanaryVerdict(VerdictState.UNKNOWN)
 
 
 def find_by_template(records: Iterable[CanaryRevision], template: str) -> CanaryRevision | None:
@@ -26,6 +28,11 @@ def find_current(records: Iterable[CanaryRevision], canary: Canary) -> CanaryRev
     bound = [record for record in records if canary.revision and record.revision == canary.revision]
     latest = max(bound, key=lambda record: (record.attempt > 0, record.began_at), default=None)
     return None if latest is None or is_new_run(latest, canary) else latest
+
+
+def read_verdict(record: CanaryRevision | None) -> CanaryVerdict:
+    """Without a record or a check, the verdict is unknown and its memory is empty."""
+    return record.detection.verdict if record is not None and record.detection is not None else _NO_VERDICT
 
 
 def is_template_replaced(record: CanaryRevision | None, workload: Workload | None) -> bool:

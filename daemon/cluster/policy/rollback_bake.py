@@ -8,7 +8,7 @@ import datetime
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory
 from daemon.model.revision import CanaryRevision
 
@@ -29,7 +29,8 @@ class Harm(NamedTuple):
 
 
 def find_last(records: Sequence[CanaryRevision]) -> tuple[CanaryRevision, ReleaseMemory] | None:
-    checks = ((check, record) for record in records for check in record.checks_after_rollback)
+    whole = (record for record in records if not record.is_summary)
+    checks = ((check, record) for record in whole for check in record.checks_after_rollback)
     last = max(checks, key=lambda pair: pair[0].at, default=None)
     if last is None:
         return None

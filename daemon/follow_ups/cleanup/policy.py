@@ -6,7 +6,7 @@ The canary's controller decides what happens to the pods. This module restores w
 import dataclasses
 from collections.abc import Iterable
 
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision

@@ -3,7 +3,7 @@
 import dataclasses
 from collections.abc import Sequence
 
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.cause import Cause

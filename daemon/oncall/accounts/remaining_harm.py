@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from daemon.cluster.policy.revert_targets import find_restored
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, Workload
 from daemon.model.release_memory import Outage

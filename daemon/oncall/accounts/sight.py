@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model import protection
 from daemon.model.account import Account, Advice
 from daemon.model.canary import Canary, CanaryRef

@@ -4,7 +4,7 @@ import datetime
 import enum
 from collections.abc import Sequence
 
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.canary import PRIMARY_CHANGING, CanaryPhase, Workload
 from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, PodTemplate

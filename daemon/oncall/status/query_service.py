@@ -8,8 +8,7 @@ from typing import Any
 from daemon.cluster.policy import empty_routes
 from daemon.cluster.policy.bake_failures import is_page_after_promotion
 from daemon.cluster.policy.revert_targets import find_last_good, find_restored
-from daemon.cluster.policy.revisions import can_revert, is_template_replaced
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import can_revert, is_template_replaced, read_verdict
 from daemon.cluster.store import Store
 from daemon.model import protection
 from daemon.model.canary import PRIMARY_CHANGING, UNDER_ANALYSIS, Canary, CanaryPhase, CanaryRef

@@ -6,8 +6,7 @@ from collections.abc import Callable
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy import bake_failures
-from daemon.cluster.policy.revisions import find_current
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import find_current, read_verdict
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.comparison import WRITE_SECONDS, Period, StoredComparison, read_comparison
 from daemon.model.measurements import NO_COUNTERS, RequestCounters

@@ -4,8 +4,7 @@ import itertools
 from collections.abc import Iterable
 
 from daemon.cluster.policy import bake_failures
-from daemon.cluster.policy.revisions import find_baking_stable
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import find_baking_stable, read_verdict
 from daemon.model.release_memory import OutagePhase
 from daemon.model.rollback import Rollback
 from daemon.revert.policy.entries import NO_ENTRY, Entry

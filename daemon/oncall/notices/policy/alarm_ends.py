@@ -10,7 +10,7 @@ from typing import NamedTuple
 from daemon.cluster.correlation import missed_alerts
 from daemon.cluster.policy import rollback_bake, standstill
 from daemon.cluster.policy.empty_routes import Destinations, find_empty, has_stable_pods
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model import git_notes, protection, webhook_silence
 from daemon.model.account import Account
 from daemon.model.canary import Canary, CanaryPhase

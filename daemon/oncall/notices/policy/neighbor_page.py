@@ -1,6 +1,6 @@
 """Finds out whether a release needs a person, because another service of its namespace fails. Pure."""
 
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.canary import Canary
 from daemon.model.release_memory import NeighborOutage
 from daemon.model.revision import CanaryRevision

@@ -10,7 +10,7 @@ from daemon.cluster.correlation import missed_alerts
 from daemon.cluster.policy import bake_failures, rollback_bake
 from daemon.cluster.policy.bake_failures import is_page_after_promotion
 from daemon.cluster.policy.empty_routes import Destinations, find_empty, find_outages, has_stable_pods
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model import git_notes, protection, webhook_silence
 from daemon.model.canary import ANY_REVISION, AlertPause, CanaryRef
 from daemon.model.cause import Cause

@@ -3,7 +3,7 @@
 import datetime
 from typing import NamedTuple
 
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.canary import Canary
 from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind
 from daemon.model.verdict import VerdictState

@@ -9,7 +9,7 @@ import datetime
 import itertools
 from collections.abc import Sequence
 
-from daemon.cluster.policy.verdicts import read_verdict
+from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.canary import AdvanceRequest, Canary
 from daemon.model.gate import ACCEPTANCE_GATES, CheckState, GateProfile, Stage
 from daemon.model.revision import CanaryRevision, WeightRecord
