@@ -17,6 +17,7 @@ from daemon.model.coverage import Coverage, Fault
 from daemon.model.protection import Link, protect_command, read_evidence
 from daemon.model.resources import ROLLBACKS, ROLLOUTS
 from daemon.monitoring.alertmanager.alert_delivery import PollSelection
+from daemon.monitoring.prometheus import loaded_rules
 from daemon.monitoring.prometheus.api import PrometheusApi
 from daemon.traffic.ownership import DAEMON
 from daemon.traffic.routing.kinds import ROUTE_KINDS
@@ -28,7 +29,7 @@ from daemon.util.parsing.lenient import at, sequence
 _Result = TypeVar("_Result")
 
 _CACHE_SECONDS = 59.0
-_MAX_RULE_BYTES = 32 * 1024 * 1024
+_MAX_STATUS_BYTES = 32 * 1024 * 1024
 
 
 class AnswerCache:
@@ -111,10 +112,7 @@ class AlertSignal:
         return link._replace(coverage=Coverage(frozenset({Fault.ERRORS}))) if link.holds else link
 
     async def _read_rules(self, api: PrometheusApi) -> LoadedRules:
-        answer = await api.send("GET", "rules", {"exclude_alerts": "true"}, _MAX_RULE_BYTES)
-        if answer.status != 200:
-            raise errors.Unavailable(f"{api.name} does not show its rules: HTTP {answer.status}")
-        return await asyncio.to_thread(lambda: read_rules(read_mapping(answer.json(api.name), "data"), self.policy))
+        return await asyncio.to_thread(read_rules, await loaded_rules.list_groups(api), self.policy)
 
     async def _read_delivery(self, api: PrometheusApi, config: Any) -> _delivery.Delivery:
         targets = await _read_if_shown(api, "alertmanagers")
@@ -138,7 +136,7 @@ async def _read_config(api: PrometheusApi) -> Any:
 
 
 async def _read_if_shown(api: PrometheusApi, path: str) -> Mapping[str, Any]:
-    answer = await api.send("GET", path, {}, _MAX_RULE_BYTES)
+    answer = await api.send("GET", path, {}, _MAX_STATUS_BYTES)
     return read_mapping(answer.json(api.name), "data") if answer.status == 200 else {}
 
 

@@ -1,15 +1,20 @@
-"""Reads from Prometheus for how long its rules keep an alert firing."""
+"""Asks Prometheus for the rules that it has loaded."""
 
 import asyncio
 
 from daemon.monitoring.prometheus.api import PrometheusApi
+from daemon.monitoring.prometheus.rule_groups import RuleGroup, read_groups
 from daemon.util import errors
-from daemon.util.parsing.lenient import at, mapping, sequence, text
+from daemon.util.http.http_client import HttpResponse
 
 _MAX_BYTES = 32 * 1024 * 1024
-_MAX_SECONDS = 1e9
-_FIELDS = ("keepFiringFor", "keep_firing_for")
-"""Of Prometheus, and of VictoriaMetrics."""
+_MAX_VALUES = 500_000
+"""About 20,000 rules."""
+
+
+async def list_groups(api: PrometheusApi) -> list[RuleGroup]:
+    """Raises Unavailable and Unreadable."""
+    return await _decode(api, await api.send("GET", "rules", {"exclude_alerts": "true"}, _MAX_BYTES))
 
 
 async def read_keep_firing(api: PrometheusApi) -> dict[str, float]:
@@ -17,17 +22,11 @@ async def read_keep_firing(api: PrometheusApi) -> dict[str, float]:
     answer = await api.send("GET", "rules", {"type": "alert", "exclude_alerts": "true"}, _MAX_BYTES)
     if answer.status in {403, 404}:
         return {}
+    rules = (rule for group in await _decode(api, answer) for rule in group.rules if rule.keep_firing_for > 0)
+    return {rule.name: rule.keep_firing_for for rule in sorted(rules, key=lambda rule: rule.keep_firing_for)}
+
+
+async def _decode(api: PrometheusApi, answer: HttpResponse) -> list[RuleGroup]:
     if answer.status != 200:
         raise errors.Unavailable(f"{api.name} does not show its rules: HTTP {answer.status}")
-    return await asyncio.to_thread(lambda: _collect(answer.json(api.name)))
-
-
-def _collect(document: object) -> dict[str, float]:
-    found: dict[str, float] = {}
-    for group in sequence(at(document, "data", "groups")):
-        for rule in map(mapping, sequence(at(group, "rules"))):
-            name = text(rule.get("name"))
-            for seconds in map(rule.get, _FIELDS):
-                if isinstance(seconds, int | float) and found.get(name, 0.0) < seconds:
-                    found[name] = float(min(seconds, _MAX_SECONDS))
-    return found
+    return await asyncio.to_thread(lambda: read_groups(answer.json(api.name, values=_MAX_VALUES)))

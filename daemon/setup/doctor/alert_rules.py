@@ -10,6 +10,7 @@ from typing import Any
 
 from daemon.cluster.correlation import roles
 from daemon.model.alert import CANARY_ALERT_PREFIX, AlertAction, DefaultMode
+from daemon.monitoring.prometheus.rule_groups import LoadedRule, RuleGroup
 from daemon.monitoring.promql import analysis, syntax
 from daemon.monitoring.promql.analysis import Labels
 from daemon.monitoring.promql.syntax import Expression, PromqlError, Selector
@@ -18,7 +19,7 @@ from daemon.setup.doctor.canaries import FlaggerCanary
 from daemon.setup.doctor.documents import Document, Path
 from daemon.setup.doctor.examination import DoctorContext, Finding, fail, ok, warn
 from daemon.util.parsing.formats import duration_or_default, format_duration
-from daemon.util.parsing.lenient import at, list_mappings, mapping, sequence
+from daemon.util.parsing.lenient import at, list_mappings, mapping
 
 RULE_KINDS = ("PrometheusRule", "VMRule")
 _REQUEST_METRIC = re.compile(r"request|http|grpc|istio|_rq_|response|calls")
@@ -422,19 +423,16 @@ def _measures_latency(metric: Mapping[str, Any]) -> bool:
         return False
 
 
-def to_rule_file(answer: Mapping[str, Any]) -> dict[str, Any]:
-    """Converts the answer of Prometheus' ``/api/v1/rules``."""
+def to_rule_file(groups: Sequence[RuleGroup]) -> dict[str, Any]:
+    """The loaded rules as a rule file, so that they get the checks of files."""
     return {"groups": [
-        {"name": group.get("name"), "interval": group.get("interval"),
-         "rules": list(map(_to_rule, sequence(group.get("rules"))))}
-        for _, group in list_mappings(mapping(answer.get("data")), "groups")
+        {"name": group.name, "interval": group.interval, "rules": list(map(_to_rule, group.rules))} for group in groups
     ]}  # fmt: skip
 
 
-def _to_rule(rule: Mapping[str, Any]) -> dict[str, Any]:
-    common = {"expr": rule.get("query"), "labels": mapping(rule.get("labels"))}
-    if rule.get("type") == "recording":
-        return {"record": rule.get("name"), **common}
-    annotations = mapping(rule.get("annotations"))
-    common |= {_OF_VMALERT: rule[_OF_VMALERT]} if _OF_VMALERT in rule else {}
-    return {"alert": rule.get("name"), "for": rule.get("duration"), "annotations": annotations, **common}
+def _to_rule(rule: LoadedRule) -> dict[str, Any]:
+    common = {"expr": rule.query, "labels": rule.labels}
+    if rule.is_recording:
+        return {"record": rule.name, **common}
+    common |= {_OF_VMALERT: rule.data_source} if rule.data_source else {}
+    return {"alert": rule.name, "for": rule.duration, "annotations": rule.annotations, **common}

@@ -20,6 +20,7 @@ import aiohttp
 
 from daemon.kubernetes.flagger.canary import read_webhook_url
 from daemon.monitoring.prometheus.api import PrometheusApi, describe_missing_data
+from daemon.monitoring.prometheus.rule_groups import read_groups
 from daemon.monitoring.promql.templates import metric_names, select_metric
 from daemon.monitoring.request_metrics import families
 from daemon.monitoring.request_metrics.description import CLUSTER_LABELS
@@ -194,7 +195,7 @@ async def _read_prometheus(url: str, api: PrometheusApi) -> tuple[list[Document]
         findings.append(warn("endpoints/no-rules", f"{shown}/api/v1/rules", rules.error, "the active alert rules",
                              "allow requests to /api/v1/rules"))  # fmt: skip
         return found, findings
-    return [*found, Document(f"{shown}/api/v1/rules", alert_rules.to_rule_file(rules.json()))], findings
+    return [*found, Document(f"{shown}/api/v1/rules", alert_rules.to_rule_file(read_groups(rules.json())))], findings
 
 
 def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Finding:

@@ -33,13 +33,13 @@ class HttpResponse:
     body: bytes
     is_complete: bool
 
-    def json(self, service: str) -> Any:
-        """The decoded body. Raises Unreadable if it is not JSON."""
+    def json(self, service: str, *, values: int = json_reader.MAX_VALUES) -> Any:
+        """The decoded body. Raises Unreadable if it is not JSON, or has more than so many ``values``."""
         try:
             if self.is_complete:
-                return json_reader.loads(self.body)
-        except (ValueError, RecursionError) as error:
-            raise errors.Unreadable(f"{service}: the answer is not JSON") from error
+                return json_reader.loads(self.body, values=values)
+        except json_reader.MalformedJsonError as error:
+            raise errors.Unreadable(f"{service}: cannot read the answer: {error}") from error
         raise errors.Unreadable(f"{service}: the answer is larger than {len(self.body)} bytes")
 
 

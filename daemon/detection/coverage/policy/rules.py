@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from daemon.model.alert import AlertAction, LabelNames, PolicyRule, find_rule
 from daemon.model.canary import Canary
+from daemon.monitoring.prometheus.rule_groups import RuleGroup
 from daemon.monitoring.promql import query_limit, syntax, templates
 from daemon.monitoring.promql.syntax import Aggregation, Binary, Call, Expression, LabelMatcher, Selector, Subquery
 from daemon.monitoring.request_metrics import (
@@ -25,7 +26,6 @@ from daemon.monitoring.request_metrics import (
     spellings,
     unanswered,
 )
-from daemon.util.parsing.lenient import list_mappings
 from daemon.util.parsing.matchers import Matcher
 
 Series = tuple[Mapping[str, str], float]
@@ -68,23 +68,22 @@ class LoadedRules:
     errors: Mapping[int, str]
 
 
-def read_rules(data: Mapping[str, Any], policy: tuple[PolicyRule, ...]) -> LoadedRules:
-    """``data`` is the answer of ``/api/v1/rules``."""
+def read_rules(groups: Sequence[RuleGroup], policy: tuple[PolicyRule, ...]) -> LoadedRules:
     alerts, records = [], defaultdict[str, list[Rule]](list)
     failed: dict[int, str] = {}
-    for number, group in list_mappings(data, "groups"):
-        for _, rule in list_mappings(group, "rules"):
-            name, query = str(rule.get("name")), str(rule.get("query"))
-            if rule.get("health") == "err" or rule.get("lastError"):
-                failed.setdefault(number, f"Prometheus cannot evaluate the rule {name}: {rule.get('lastError')}")
+    for number, group in enumerate(groups):
+        for rule in group.rules:
+            name, query = rule.name, rule.query
+            if rule.error is not None:
+                failed.setdefault(number, f"Prometheus cannot evaluate the rule {name}: {rule.error}")
                 query = ""
-            labels = {key: str(value) for key, value in (rule.get("labels") or {}).items() if "{{" not in str(value)}
-            if rule.get("type") == "recording":
+            labels = {key: str(value) for key, value in rule.labels.items() if "{{" not in str(value)}
+            if rule.is_recording:
                 records[name].append(Rule(number, labels, query))
             elif unanswered.LABELS.items() <= labels.items():
                 continue  # it does not see the errors that a canary answers with
             elif (found := find_rule(policy, {**labels, "alertname": name})) and found.action is AlertAction.ROLLBACK:
-                alerts.append(Rule(number, {**labels, "alertname": name}, query, rule.get("health") != "unknown"))
+                alerts.append(Rule(number, {**labels, "alertname": name}, query, rule.is_evaluated))
     return LoadedRules(alerts, dict(records), failed)
 
 

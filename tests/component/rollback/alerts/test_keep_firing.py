@@ -12,13 +12,14 @@ from daemon.model.alert import AlertGroup
 from daemon.model.decision import Decision, GroupAnswer, Reason, Verdict
 from daemon.monitoring.access import ANONYMOUS
 from daemon.monitoring.prometheus.api import PrometheusApi
-from daemon.monitoring.prometheus.rule_durations import read_keep_firing
+from daemon.monitoring.prometheus.loaded_rules import read_keep_firing
 from daemon.rollback.alerts.keep_firing import KeepFiring
 from daemon.rollback.alerts.poller import AlertPoller
 from tests.support.builders import samples
 from tests.support.servers.handler_server import HandlerServer
 
 NAME, EARLIER = samples.alert().name, Reason.ALERT_OLDER_THAN_REVISION
+MANY_RULES = [{"name": "Other", "labels": {f"label{number}": "x" for number in range(20)}}] * 5000
 
 
 @pytest.mark.parametrize(
@@ -27,11 +28,12 @@ NAME, EARLIER = samples.alert().name, Reason.ALERT_OLDER_THAN_REVISION
         (EARLIER, 200, [{"name": NAME, "keepFiringFor": 600}, {"name": NAME, "keepFiringFor": 60}], 600),
         (EARLIER, 200, [{"name": NAME, "keep_firing_for": 300.0}], 300),
         (EARLIER, 200, [{"name": "Other", "keepFiringFor": 600}, {"name": NAME, "keepFiringFor": "5m"}, None], 0),
+        (EARLIER, 200, [*MANY_RULES, {"name": NAME, "keepFiringFor": 60}], 60),
         (EARLIER, 404, [], 0),
         (EARLIER, 503, [], math.inf),
         (Reason.ALERT_FIRES, 200, [], math.inf),
     ],
-    ids=["Prometheus", "VictoriaMetrics", "other rules", "no rules", "unavailable", "not needed"],
+    ids=["Prometheus", "VictoriaMetrics", "other rules", "5,000 rules", "no rules", "unavailable", "not needed"],
 )
 async def test_the_second_poll_has_the_time_of_the_rule(reason, status, rules, expected):
     async def answer(_request):

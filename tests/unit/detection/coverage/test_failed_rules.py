@@ -3,6 +3,7 @@
 import pytest
 
 from daemon.detection.coverage.policy import rules
+from daemon.monitoring.prometheus.rule_groups import read_groups
 from daemon.settings import Settings
 
 
@@ -10,7 +11,7 @@ from daemon.settings import Settings
 def test_only_an_evaluated_rule_has_a_query(state):
     rule = {"name": "CanaryErrors", "query": "errors > 1", "labels": {"severity": "critical"}, **state}
 
-    loaded = rules.read_rules({"groups": [{"rules": [rule]}]}, Settings().rules)
+    loaded = rules.read_rules(read_groups({"data": {"groups": [{"rules": [rule]}]}}), Settings().rules)
 
     assert ([one.query for one in loaded.alerts], bool(loaded.errors)) == (
         [""] if state else ["errors > 1"],

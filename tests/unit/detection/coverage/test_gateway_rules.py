@@ -8,6 +8,7 @@ import pytest
 from daemon.detection.coverage.policy.rules import RuleExamination, read_rules
 from daemon.model.alert import LabelNames
 from daemon.model.route import Backend, CanaryBackends
+from daemon.monitoring.prometheus.rule_groups import read_groups
 from daemon.monitoring.request_metrics import gateway_rules, shared_rules
 from daemon.monitoring.request_metrics.gateway_series import ENVOY_GATEWAY, TRAEFIK, GatewaySeries, Version
 from tests.support.builders import samples
@@ -34,7 +35,7 @@ def test_stable_stands_for_the_canary_only_between_releases(has_traffic, metric,
         | {"type": "recording" if "record" in one else "alerting"}
         for one in rules.render("shop")[0]["rules"]
     ]
-    known = read_rules({"groups": [{"rules": loaded}]}, (samples.ROLLBACK,))
+    known = read_rules(read_groups({"data": {"groups": [{"rules": loaded}]}}), (samples.ROLLBACK,))
 
     examination = RuleExamination(canary, known, LabelNames(), has_traffic=has_traffic)
     of_stable = re.findall(stable_series + r'.*?"pullback_operand", "(\d+)"', " ".join(examination.queries))

@@ -1,16 +1,20 @@
 """Which alert rules protect a canary, and whether their alerts arrive."""
 
+import json
 import re
 import types
 
 import pytest
+import yarl
 
 from daemon.detection.coverage.clients import AlertSignal, AnswerCache
 from daemon.detection.coverage.policy import delivery
 from daemon.detection.coverage.policy.rules import RuleExamination, read_rules
 from daemon.model.alert import LabelNames
+from daemon.monitoring.prometheus.rule_groups import read_groups
 from daemon.settings import Settings
 from daemon.setup.protect import settings as _settings
+from daemon.util.http.http_client import HttpResponse
 from tests.support.builders.samples import canary
 
 STABLE = {"status": "200", "app": "podinfo-primary", "pod": "podinfo-primary-5d8f7c9b64-x2x4z", "namespace": "shop"}
@@ -21,10 +25,14 @@ RATIO = (
 BY_APP = RATIO.format("by (namespace, app)", "")
 
 
+def respond(status, data):
+    return HttpResponse(yarl.URL(), status, {}, json.dumps({"data": data}).encode(), is_complete=True)
+
+
 def is_working(query, series=STABLE, samples=4, records=(), **labels):
     """Prometheus has one series of http_requests_total for the stable pods, and nothing else."""
     rule = {"name": "CanaryErrors", "type": "alerting", "query": query, "labels": {"severity": "critical", **labels}}
-    rules = read_rules({"groups": [{"rules": [*records, rule]}]}, Settings().rules)
+    rules = read_rules(read_groups({"data": {"groups": [{"rules": [*records, rule]}]}}), Settings().rules)
     examination = RuleExamination(canary(), rules, LabelNames(), has_traffic=False)
     parts = " or ".join(examination.queries).split("label_replace(")
     numbers = [re.search(r'operand", "(\d+)', one)[1] for one in parts if "http_requests_total" in one and series]
@@ -94,7 +102,7 @@ async def test_polling_is_no_evidence_for_a_canary_that_nobody_has_protected():
     answers = {"rules": {"groups": [{"rules": [rule]}]}}
 
     async def send(_method, path, *_):
-        return types.SimpleNamespace(status=200 if path in answers else 404, json=lambda _: {"data": answers[path]})
+        return respond(200 if path in answers else 404, answers.get(path))
 
     async def read(*_):
         return {"result": [{"metric": STABLE | {"pullback_operand": "0"}, "value": [0, "4"]}]}
@@ -135,7 +143,7 @@ async def test_a_rule_counts_only_after_an_evaluation_without_an_error(state, ho
     rule = {"name": "CanaryErrors", "query": BY_APP, "labels": {"severity": "critical"}, **state}
 
     async def send(*_):
-        return types.SimpleNamespace(status=200, json=lambda _: {"data": {"groups": [{"rules": [rule]}]}})
+        return respond(200, {"groups": [{"rules": [rule]}]})
 
     async def read(*_):
         return {"result": [{"metric": STABLE | {"pullback_operand": "0"}, "value": [0, "4"]}]}
@@ -160,7 +168,7 @@ async def test_a_rule_counts_only_after_an_evaluation_without_an_error(state, ho
 def test_a_rule_for_one_version_waits_for_the_series_of_that_version():
     query = RATIO.format("", 'version="v6",')
     rule = {"name": "CanaryErrors", "type": "alerting", "query": query, "labels": {"severity": "critical"}}
-    rules = read_rules({"groups": [{"rules": [rule]}]}, Settings().rules)
+    rules = read_rules(read_groups({"data": {"groups": [{"rules": [rule]}]}}), Settings().rules)
     examination = RuleExamination(canary(), rules, LabelNames(), has_traffic=False)
     assert examination.find_working([]) == []
     assert list(examination.problems) == ["a rule selects the version v6, of which the canary has no series yet"]
