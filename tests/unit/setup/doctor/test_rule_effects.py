@@ -5,8 +5,9 @@ import yaml
 
 from tests.support.builders import objects
 from tests.support.builders.doctor_rules import rule
-from tests.support.builders.examination import examine, find_one
+from tests.support.builders.examination import examine, find_one, problem_ids
 from tests.support.cluster import argo_rollout_setup as argo
+from tests.support.docs.documents import DOCS, Document
 
 ERRORS = "sum{by}(rate(http_requests_total{{{matchers}}}[1m])) > 1"
 BOTH = f"shop/cart, shop/{argo.NAME}"
@@ -91,3 +92,11 @@ def test_a_polled_rule_misses_the_canaries_that_nobody_has_protected():
         "pullback protect shop/cart" in find_one(examine(*documents, alert_polling=polling), "rules/not-protected").fix
     )
     assert find_one(examine(*documents, alert_polling=polling, detection={"mode": "act"}), "rules/stops")
+
+
+def test_the_first_rule_of_the_manual_does_what_the_manual_says():
+    page = Document(DOCS / "how-to/alerts.md")
+    canary = objects.canary("shop", "checkout"), objects.virtual_service("shop", "checkout", canary_weight=0)
+    found = examine(page.blocks[0].text, yaml.safe_dump_all([*canary, objects.deployment("shop", "checkout")]))
+    assert f"`{find_one(found, 'rules/stops').observed}`" in page.text
+    assert [one for one in problem_ids(found) if one.startswith("rules/")] == []
