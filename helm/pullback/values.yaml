@@ -33,7 +33,8 @@ rbac:
 # For config.follow_ups.helm, which sets the weight in Helm releases to 0 after a rollback. Helm stores releases in Secrets
 # with changing names, and Kubernetes cannot limit `list` and `create` to some names. So Pullback gets the permission to read
 # and write *all* Secrets in these namespaces. An attacker who controls its pod has this permission too. Pullback uses only the
-# Secrets of the configured releases. Without these values, its role has no verb on Secrets.
+# Secrets of the configured releases. Without these values, its role has no verb on Secrets, but its patch on
+# Rollouts can reach them: see docs/threat-model.md#what-each-permission-is-for.
 helm:
   # Set this to true to accept this permission. Required with `namespaces`.
   allowSecrets: false
@@ -203,9 +204,8 @@ people:
   viewer:
     # Adds these permissions to the role `view`.
     aggregateToView: true
-  # Starts rollbacks and pauses canaries. To pause, advance or approve a canary, people need the permission to patch the
-  # Canary, because Kubernetes has no permissions for single annotations. So this role can also approve, unless approvalPolicy
-  # is enabled, and can change every other field of a Canary.
+  # Starts rollbacks and pauses canaries. For that, it may patch each Canary and Rollout. Before you bind it, see
+  # docs/threat-model.md#what-an-administrator-must-configure.
   operator:
     aggregateToEdit: false
   # Ends rollbacks and approves promotions.
