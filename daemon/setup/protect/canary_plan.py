@@ -28,7 +28,7 @@ from daemon.setup.protect.installation import Installation
 from daemon.util import errors
 from daemon.util.parsing.lenient import mapping
 
-_BY_REPLICAS = "it has no route with weights, so only your own alerts roll it back"
+_BY_REPLICAS = "it has no route with weights, so protect adds nothing; your own alerts roll it back"
 _BETWEEN_ROUTES = "no route names a canary now; give the name of its route object, or protect it in its next release"
 _UNSEEN = (
     "without the metrics of a gateway, Pullback can miss failures that the pods do not count: closed or refused "
