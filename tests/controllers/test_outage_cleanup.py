@@ -60,7 +60,8 @@ async def test_flagger_removes_the_pods_before_its_next_interval(start, verdicts
         release.broken.add("v2")
     await release.patch(CANARY_OBJECT, spec={"analysis": {"interval": "5m"}})
     await asyncio.sleep(4)  # this change starts a pass too
-    spec = release.objects[CANARY_OBJECT]["spec"]
+    # The strike has suspended the Canary. That must end too.
+    spec = {key: value for key, value in release.objects[CANARY_OBJECT]["spec"].items() if key != "suspend"}
 
     await roll_back(release)
 
