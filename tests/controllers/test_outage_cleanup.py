@@ -4,6 +4,7 @@ Each delay here is longer than the time for which ``until`` waits.
 """
 
 import asyncio
+import copy
 
 import pytest
 
@@ -49,6 +50,8 @@ async def test_a_rollout_loses_its_pods_and_gets_them_back_with_a_retry(start, r
 @pytest.mark.parametrize("moment", ["strike", "before the first weight", "unready pods"])
 async def test_flagger_removes_the_pods_before_its_next_interval(start, verdicts, moment):
     release = await start(Flagger())
+    spec = copy.deepcopy(release.objects[CANARY_OBJECT]["spec"])  # the strike suspends Flagger, which must end too
+    spec["analysis"]["interval"] = "5m"
     if moment == "before the first weight":
         verdicts.set(release.namespace, STRUCK)
         await release.patch(release.driver.scaled, spec={"template": template("v2")})
@@ -60,8 +63,6 @@ async def test_flagger_removes_the_pods_before_its_next_interval(start, verdicts
         release.broken.add("v2")
     await release.patch(CANARY_OBJECT, spec={"analysis": {"interval": "5m"}})
     await asyncio.sleep(4)  # this change starts a pass too
-    # The strike has suspended the Canary. That must end too.
-    spec = {key: value for key, value in release.objects[CANARY_OBJECT]["spec"].items() if key != "suspend"}
 
     await roll_back(release)
 

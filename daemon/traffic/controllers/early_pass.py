@@ -56,5 +56,7 @@ def is_pass_due(state: CleanupInput, canary: Canary) -> bool:
     is_open = state.record.is_active and canary.is_under_analysis and canary.revision == state.record.revision
     if not (state.is_urgent and is_open) or zeroed_at is None or state.now - zeroed_at > _PATIENCE:
         return False
+    if canary.is_resting:
+        return False  # Flagger would skip the pass, and then wait for a whole interval
     asks_webhook = WebhookType.ROLLBACK in canary.webhook_types
     return canary.progress_deadline == SHORT_DEADLINE_SECONDS if state.has_unready_pods else asks_webhook

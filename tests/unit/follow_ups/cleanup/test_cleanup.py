@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from daemon.follow_ups.cleanup.policy import plan_cleanup
 from daemon.model.canary import Canary, CanaryPhase, Controller, ReportedTraffic, SavedDeadline
+from daemon.model.gate import WebhookType
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline
 from daemon.model.rollback_status import (
     Cleanup,
@@ -21,6 +22,7 @@ from daemon.model.rollback_status import (
     PausedAutoscaler,
 )
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
+from daemon.model.suspension import Suspension, Switch
 from daemon.traffic.controllers.cleanup_steps import (
     CleanupInput,
     CleanupOptions,
@@ -30,7 +32,7 @@ from daemon.traffic.controllers.cleanup_steps import (
     RecordCleanup,
     ResumeAutoscalers,
 )
-from daemon.traffic.controllers.early_pass import plan_interval
+from daemon.traffic.controllers.early_pass import is_pass_due, plan_interval
 from daemon.traffic.controllers.progress_deadline import RestoreDeadline, ShortenDeadline, plan_orphan_restore
 from daemon.util.parsing.formats import parse_duration
 from tests.support.builders import samples
@@ -473,6 +475,15 @@ def test_an_outage_waits_neither_for_the_proof_nor_for_a_controller(changes, rem
     assert isinstance(with_unread_path, EmptyReplicaSet) is removes_pods
     assert isinstance(plan(samples.canary(), workload=unready), RecordCleanup) is removes_pods
     assert not isinstance(plan(dataclasses.replace(rollout, traffic=ReportedTraffic(20))), EmptyReplicaSet)
+
+
+@pytest.mark.parametrize("switch", [None, *Switch])
+def test_the_early_pass_waits_until_flagger_runs_again(switch):
+    """Flagger skips a pass while it rests, and the same interval would ask for no second one."""
+    canary = samples.canary(webhook_types=frozenset({WebhookType.ROLLBACK}), suspension=Suspension("", switch=switch))
+    outage = state(canary=canary, record=record(timeline=UNPROVED), has_outage=True)
+
+    assert is_pass_due(outage, canary) is (switch is None)
 
 
 @pytest.mark.parametrize("interval", ["", "1m", "45s", "1m30s"])
