@@ -145,9 +145,12 @@ def _plan_end(canary: Canary, progress: RolloutProgress, held: HeldAt | None, no
     rest = dataclasses.replace(held, step=None) if held is not None and index < held.reached else None
     change = _plan_stray_pause(progress) if held is not None else None
     if start is not None and _is_pause(progress, index):
-        if rest is not None and progress.steps[index].duration is None and not progress.other_pauses:
+        own_start, duration = _find_start_after_hold(start, now, is_held=was_held), progress.steps[index].duration
+        # Pullback has dated the pause of a hold. A controller whose clock is behind would not see that it is over.
+        is_over = duration is None or (was_held and own_start + duration <= now)
+        if rest is not None and is_over and not progress.other_pauses:
             change = StepChange(index, resumes=True)
-        elif (own_start := _find_start_after_hold(start, now, is_held=was_held)) != start:
+        elif own_start != start:
             change = StepChange(index, own_start)
     if rest is not None:
         change = _plan_skip(progress, rest, change, now) or change

@@ -300,6 +300,13 @@ def test_a_pause_of_a_controller_whose_clock_is_ahead_is_never_shortened(seconds
     assert ended.step == StepChange(1, ago(-seconds))
 
 
+def test_a_pause_that_has_passed_ends_with_the_hold_by_no_clock():
+    """The clock of the controller can be behind, so an early start would not end the pause."""
+    paused = plan((20, TIMED), Cause.PERSON, index=1, is_resumed=True)
+    ended = plan((20, TIMED), None, held=paused.held_at, index=1, paused_at=paused.step.paused_at)
+    assert ended.step == StepChange(1, resumes=True)
+
+
 def test_a_hold_lasts_a_minute_by_the_clock_of_the_controller():
     written = {"time": "2030-01-01T00:00:00Z", "fieldsV1": {"f:status": {"f:conditions": {}}}}
     status = {"conditions": [{"lastUpdateTime": "2030-01-01T00:02:00Z"}]}
