@@ -49,7 +49,7 @@ async def test_a_rollout_loses_its_pods_and_gets_them_back_with_a_retry(start, r
 
 @pytest.mark.parametrize("moment", ["strike", "before the first weight", "unready pods"])
 async def test_flagger_removes_the_pods_before_its_next_interval(start, verdicts, moment):
-    release = await start(Flagger())
+    release = await start(Flagger(), proof={"window": 300})
     spec = copy.deepcopy(release.objects[CANARY_OBJECT]["spec"])  # the strike suspends Flagger, which must end too
     spec["analysis"]["interval"] = "5m"
     if moment == "before the first weight":

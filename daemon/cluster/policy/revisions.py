@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.gate import PromotionPolicy
+from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 from daemon.model.route import OriginalValue
 from daemon.model.verdict import CanaryVerdict, VerdictState
@@ -33,6 +34,12 @@ def find_current(records: Iterable[CanaryRevision], canary: Canary) -> CanaryRev
 def read_verdict(record: CanaryRevision | None) -> CanaryVerdict:
     """Without a record or a check, the verdict is unknown and its memory is empty."""
     return record.detection.verdict if record is not None and record.detection is not None else _NO_VERDICT
+
+
+def has_outage(record: CanaryRevision | None) -> bool:
+    """By the stored verdict, so that it also counts for the rollback of a person or an alert."""
+    outage = read_verdict(record).memory.outage
+    return outage is not None and outage.phase is not OutagePhase.RECOVERED
 
 
 def is_template_replaced(record: CanaryRevision | None, workload: Workload | None) -> bool:

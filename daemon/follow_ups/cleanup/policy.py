@@ -6,10 +6,7 @@ The canary's controller decides what happens to the pods. This module restores w
 import dataclasses
 from collections.abc import Iterable
 
-from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.canary import Canary, CanaryPhase, Workload
-from daemon.model.release_memory import OutagePhase
-from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import FINISHED_CLEANUPS, Cleanup, CleanupState, DeadlineOverride
 from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
@@ -57,12 +54,6 @@ def plan_cleanup(state: CleanupInput) -> CleanupStep:
 def needs_live_read(step: CleanupStep) -> bool:
     """Whether the step changes the cluster or ends the cleanup (invariant 17)."""
     return step.cleanup.state in FINISHED_CLEANUPS if isinstance(step, RecordCleanup) else not isinstance(step, Wait)
-
-
-def has_outage(record: CanaryRevision | None) -> bool:
-    """By the stored verdict, so that it also counts for the rollback of a person or an alert."""
-    outage = read_verdict(record).memory.outage
-    return outage is not None and outage.phase is not OutagePhase.RECOVERED
 
 
 def has_paused_autoscalers(record: Rollback) -> bool:

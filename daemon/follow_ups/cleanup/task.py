@@ -229,7 +229,7 @@ class CleanupTask(Task):
             is_stable_empty=empty_routes.is_stable_empty(self._store.destinations(canary)),
             needed_pods=describe_needed_pods(statuses),
             raised_since=self._replicas_since.get(ref),
-            has_outage=policy.has_outage(revision),
+            has_outage=revisions.has_outage(revision),
             stable=self._store.stable_workload(canary),
             analysed_template=revision.template_hash if revision is not None else "",
         )

@@ -61,6 +61,8 @@ class GateLimits:
     """A command cannot read the settings of the daemon, so these are only the defaults."""
     propagation: float = 0.0
     """The time in which the proxies apply a route."""
+    keeps_pods: bool = False
+    """Pullback does not remove the canary's pods, not even in an outage."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

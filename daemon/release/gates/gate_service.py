@@ -10,6 +10,7 @@ import dataclasses
 import functools
 from collections.abc import Callable, Mapping
 
+from daemon.cluster.policy import revisions
 from daemon.cluster.store import Store
 from daemon.model import protocols
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
@@ -307,7 +308,9 @@ class GateService:
             return closed_gate(refusal.verdict, refusal.reason, refusal.detail)
         state = self._states.get_or_create(canary.ref)
         request = state.request
-        if delay := propagation.find_delay(self.context.snapshot_of_rollback(state), self._limits.propagation):
+        has_outage = revisions.has_outage(revisions.find_current(self._store.revisions(canary.ref), canary))
+        snapshot, is_urgent = self.context.snapshot_of_rollback(state), has_outage and not self._limits.keeps_pods
+        if delay := propagation.find_delay(snapshot, self._limits.propagation, is_urgent=is_urgent):
             detail = f"the routes are at 0, and the pods stay for {delay:.0f} s more, until all proxies have the routes"
             return closed_gate(Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE, detail)
         return GateAnswer(

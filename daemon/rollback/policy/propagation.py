@@ -3,16 +3,17 @@
 from daemon.model.canary import CanaryPhase
 from daemon.model.decision import CanarySnapshot
 from daemon.model.gate import WebhookType
-from daemon.traffic.controllers.early_pass import is_pass_requested
+from daemon.traffic.controllers.early_pass import has_long_interval
 
 _MIN_WINDOW_SECONDS = 1.0
 """A shorter window says that the proxies apply a route at once. A wait would cost a whole interval of Flagger."""
 
 
-def find_delay(snapshot: CanarySnapshot, window: float) -> float:
+def find_delay(snapshot: CanarySnapshot, window: float, *, is_urgent: bool) -> float:
     """Seconds in which proxies can still send requests to the pods, after Pullback has written all routes.
 
     It is 0 unless a closed gate keeps Flagger at 0% in this time. Otherwise Flagger could raise the weight or promote.
+    ``is_urgent``: the pods can be causing an outage.
     """
     canary, request, zero, now = snapshot.canary, snapshot.request, snapshot.zero, snapshot.now
     if canary is None or request is None or zero.since is None or zero.proof or window < _MIN_WINDOW_SECONDS:
@@ -20,8 +21,8 @@ def find_delay(snapshot: CanarySnapshot, window: float) -> float:
     is_gated = WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types and bool(canary.weight_steps)
     if not is_gated or canary.phase is not CanaryPhase.PROGRESSING:
         return 0.0
-    if is_pass_requested(canary):
-        return 0.0  # the pods can be causing an outage, and the next pass would come a whole interval later
+    if is_urgent and has_long_interval(canary):
+        return 0.0  # Flagger gets one early pass, and the next would come a whole interval later
     # A client that raises the weight again and again does not extend the time.
     left = window - (now - zero.since).total_seconds()
     return max(0.0, min(left, 2 * window - (now - request.received_at).total_seconds()))

@@ -37,17 +37,15 @@ def plan_interval(canary: Canary, *, is_due: bool) -> SetInterval | None:
     present = canary.analysis_interval
     if present == _MARKED_DEFAULT:
         return None if is_due else SetInterval(canary, None)
-    if is_pass_requested(canary):
+    if present.endswith((f"m{_MARK}", f"s{_MARK}")):
         return None if is_due else SetInterval(canary, present.removesuffix(_MARK))
-    if not is_due or formats.duration_or_default(present, _DEFAULT_SECONDS) <= _SHORT_SECONDS:
+    if not is_due or not has_long_interval(canary):
         return None
     return SetInterval(canary, present + _MARK if present else _MARKED_DEFAULT)
 
 
-def is_pass_requested(canary: Canary) -> bool:
-    """Whether its interval has the millisecond."""
-    interval = canary.analysis_interval
-    return interval == _MARKED_DEFAULT or interval.endswith((f"m{_MARK}", f"s{_MARK}"))
+def has_long_interval(canary: Canary) -> bool:
+    return formats.duration_or_default(canary.analysis_interval, _DEFAULT_SECONDS) > _SHORT_SECONDS
 
 
 def is_pass_due(state: CleanupInput, canary: Canary) -> bool:

@@ -29,9 +29,12 @@ async def test_flagger_gets_an_early_pass_and_the_next_leader_restores_its_inter
         await eventually(lambda: has_interval("1m"))
 
 
-@pytest.mark.parametrize(("has_outage", "interval", "status"), [(True, "1m1ms", 200), (False, "1m", 403)])
+@pytest.mark.parametrize(
+    ("has_outage", "policy", "interval", "status"),
+    [(True, "scale-to-zero", "1m1ms", 200), (False, "scale-to-zero", "1m", 403), (True, "keep", "1m", 403)],
+)
 async def test_only_the_early_pass_need_not_wait_for_the_proxies(
-    cluster, setup, tmp_path, *, has_outage, interval, status
+    cluster, setup, tmp_path, *, has_outage, policy, interval, status
 ):
     async def is_answered():
         canary = await setup.get(CANARIES, "podinfo")
@@ -43,7 +46,8 @@ async def test_only_the_early_pass_need_not_wait_for_the_proxies(
     await set_ready(setup, "podinfo", 2)
     gates = build_webhooks("http://pullback.pullback", setup.namespace, "x")
     await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"interval": "1m", "webhooks": gates}}})
-    async with running(cluster, tmp_path, detection={"mode": "off"}, proof={"window": 100}) as daemon:
+    settings = {"detection": {"mode": "off"}, "proof": {"window": 100}, "cleanup": {"policy": policy}}
+    async with running(cluster, tmp_path, **settings) as daemon:
         if has_outage:
             await store_outage(setup)
         await daemon.deliver(builders.alert(setup.namespace))
