@@ -36,6 +36,7 @@ _LAST_REQUEST_RANGE = datetime.timedelta(minutes=5)
 _COUNTED_PART = 0.25
 """The pods must count no request for this part of the window."""
 _ONLY_ROUTES = "only the routes were read: no metrics show that the requests have stopped"
+_UNREAD_AFTER_REQUESTS = "the canary's pods still got requests when they could last be read"
 
 _CountRequests = Callable[[Canary, float], Awaitable[float | None]]
 """The requests that the canary's pods get in the next seconds. ``None`` if their counters cannot be read."""
@@ -124,6 +125,8 @@ class ZeroProver:
         self._tasks: dict[CanaryRef, asyncio.Task[None]] = {}
         self._zero_observed: dict[CanaryRef, tuple[datetime.datetime, float]] = {}
         """``zero_since``, and the time of the event loop when it was observed: a wall clock can jump."""
+        self._last_counts: dict[CanaryRef, float] = {}
+        """The requests that the canary's pods had counted at the last read that succeeded."""
 
     def start(self, ref: CanaryRef) -> None:
         """Starts the task if the canary has an active rollback. Called after every pass."""
@@ -137,6 +140,7 @@ class ZeroProver:
     def _remove(self, ref: CanaryRef) -> None:
         self._tasks.pop(ref, None)
         self._zero_observed.pop(ref, None)
+        self._last_counts.pop(ref, None)
 
     async def stop(self) -> None:
         tasks = list(self._tasks.values())
@@ -252,7 +256,9 @@ class ZeroProver:
         seconds = _COUNTED_PART * self._timing.window
         count = await self._count_requests(canary, seconds)
         if count is None:
-            return traffic
+            # Requests at 0% have contradicted the routes and Prometheus, so only the pods can show their end.
+            return _Traffic(problem=_UNREAD_AFTER_REQUESTS) if self._last_counts.get(canary.ref) else traffic
+        self._last_counts[canary.ref] = count
         if count:
             problem = f"the canary's pods still get requests: {count:.0f} in {seconds:g} s"
             return _Traffic(problem=problem, has_requests=True)

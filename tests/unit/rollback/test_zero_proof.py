@@ -143,3 +143,22 @@ async def test_the_proof_takes_the_strongest_evidence_and_names_it(sources, prov
     zero = state.rollback.zero
     assert (zero.proof is not None) is proved
     assert statement in (" ".join(zero.proof.statements) if zero.proof else zero.blocked_by)
+
+
+@pytest.mark.parametrize("sources", [{"rate": None, "missing": ("requests_total",)}, {"rate": 0.0}])
+@in_virtual_time
+async def test_counted_requests_block_the_proof_until_the_pods_can_be_read_again(sources):
+    canary = CanaryAtZero(counted=3.0, **sources)
+    prover, state = canary.start_prover()
+    await asyncio.sleep(1)
+
+    canary.counted = None
+    await asyncio.sleep(1)
+    unread = state.rollback.zero
+    canary.counted = 0.0
+    await asyncio.sleep(1)
+    await prover.stop()
+
+    assert unread.proof is None
+    assert unread.blocked_by == "the canary's pods still got requests when they could last be read"
+    assert state.rollback.zero.proof is not None
