@@ -47,7 +47,7 @@ jobs:
       CLUSTER_SERVICE_IMAGE: service
       CLUSTER_PREVIOUS_IMAGE: pullback:previous
       # The released commit from which the tests upgrade.
-      PREVIOUS_COMMIT: 4204b7f1
+      PREVIOUS_COMMIT: b532537d
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
         with: {fetch-depth: 0}
