@@ -367,6 +367,7 @@ groups:
           value: "{{ $value | humanizePercentage }}"
           threshold: "1.5 percentage points above stable"
           pullback_window: "90s"
+          pullback_yields_to_strike: "true"
           runbook: "docs/runbook.md#canaryhigherrorrate"
       - alert: CanaryHighErrorRateFastBurn
         expr: |-
@@ -388,6 +389,7 @@ groups:
           value: "{{ $value | humanizePercentage }}"
           threshold: "10 percentage points above stable"
           pullback_window: "70s"
+          pullback_yields_to_strike: "true"
           runbook: "docs/runbook.md#canaryhigherrorratefastburn"
       - record: pullback:latency_samples
         expr: |-

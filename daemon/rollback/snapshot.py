@@ -113,6 +113,7 @@ class SnapshotBuilder:
                 has_had_weight=current is not None and any(one.weight for one in current.weights),
                 first_request_at=_find_first_request(current),
                 was_held_as_different=_was_found_different(current),
+                struck_at=_find_last_strike(current),
                 is_unrecorded=_is_unrecorded(canary, workload, revisions, routes),
             ),
             records=records,
@@ -407,6 +408,11 @@ def _find_first_request(record: CanaryRevision | None) -> datetime.datetime | No
 def _was_found_different(record: CanaryRevision | None) -> bool:
     verdict = read_verdict(record)
     return verdict.is_latency or verdict.different_seconds > 0
+
+
+def _find_last_strike(record: CanaryRevision | None) -> datetime.datetime | None:
+    verdict = read_verdict(record)
+    return verdict.strikes[-1].at if verdict.strikes and not verdict.memory.sight.is_blind else None
 
 
 def _checksum(request: RollbackRequest | None, canary: Canary | None) -> str:

@@ -180,7 +180,7 @@ class Shop:
         pods = (one for one in self.objects.values() if one["kind"] == "Pod" and is_ready(one))
         return [one for one in pods if label in one["metadata"]["labels"].items()]
 
-    def _read_weight(self, name):
+    def read_weight(self, name):
         rules = self.objects.get(f"VirtualService/{name}", {}).get("spec", {}).get("http", [{"route": []}])
         return sum(one.get("weight", 0) for one in rules[0]["route"] if one["destination"]["host"].endswith("-canary"))
 
@@ -202,7 +202,7 @@ class Shop:
                 event = json.loads(line)
                 apply_event(self.objects, event["type"], event["object"])
                 application = self.applications.get(event["object"]["metadata"]["name"])
-                if application and application.first_failure and not self._read_weight(application.name):
+                if application and application.first_failure and not self.read_weight(application.name):
                     application.at_zero = application.at_zero or time.monotonic()
 
     # Pods and requests
@@ -261,5 +261,5 @@ class Shop:
             await asyncio.sleep(_TICK_SECONDS)
             due, before = due % 1 + (time.monotonic() - before) * application.rate, time.monotonic()
             sides = [(self.find_pods(name, stable=False), "canary"), (self.find_pods(name, stable=True), "primary")]
-            weight = self._read_weight(name)
+            weight = self.read_weight(name)
             await asyncio.gather(*(send(*sides[100 * self._random.random() >= weight]) for _ in range(int(due))))

@@ -34,6 +34,35 @@ async def release_twice(shop, name, signals):
     assert shop.triggers(name) == ["Detection" if "requests" in signals else "Alert"]
 
 
+async def release_with_burst(shop, name):
+    """The burst begins when Prometheus knows the pods, and has enough errors for the generated alerts."""
+    await shop.protect(name)
+    await shop.deploy(name, "v2")
+    await shop.until(lambda: shop.read_weight(name))
+    await asyncio.sleep(20)
+    shop.applications[name].errors["v2"] = 1.0
+    await asyncio.sleep(3)
+    shop.applications[name].errors["v2"] = 0.0
+
+    def is_promoted():
+        return {version_of(one) for one in shop.find_pods(name, stable=True)} == {"v2"}
+
+    await shop.until(lambda: is_promoted() or shop.triggers(name), within=300)
+    assert shop.triggers(name) == []
+
+
+async def test_a_burst_that_raises_the_generated_alerts_ends_no_release(assets, alerting_binaries, tmp_path):
+    applications = [
+        Application("flagger", ISTIO, rate=100, analysis={"stepWeights": [20, 30, 40, 50, 60]}),
+        Application("rollout", ISTIO, rate=50, is_rollout=True),
+    ]
+    async with Shop(applications, tmp_path).running(assets, alerting_binaries) as shop:
+        await shop.protect("flagger")  # the first run restarts the daemon
+        await asyncio.gather(*(release_with_burst(shop, one.name) for one in applications))
+        for name in ("flagger", "rollout"):
+            assert "CanaryHighErrorRate" in (await shop.run("pullback", "timeline", f"shop/{name}"))[1]
+
+
 async def test_each_setup_is_protected_or_names_the_missing_link(assets, alerting_binaries, tmp_path):
     applications = [
         Application("gateway", GATEWAY),

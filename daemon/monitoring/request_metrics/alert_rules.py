@@ -10,7 +10,7 @@ import textwrap
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from daemon.model.alert import BOUNDED_ANNOTATION, WINDOW_ANNOTATION
+from daemon.model.alert import BOUNDED_ANNOTATION, WINDOW_ANNOTATION, YIELDS_ANNOTATION
 from daemon.model.gate import RuleThresholds
 from daemon.monitoring.promql import templates
 from daemon.monitoring.request_metrics import shared_rules, unanswered
@@ -218,6 +218,7 @@ def _error_alert(
         "threshold": f"{points} above stable",
         # An error enters the window with the next scrape, and proxies need some seconds to apply a rollback.
         WINDOW_ANNOTATION: _duration(timing.windows[window] + timing.scrape + INTERVAL),
+        YIELDS_ANNOTATION: "true",
     }
     return _alert(subject, name, expression, "critical", annotations)
 

@@ -26,6 +26,8 @@ def evaluate_alert(
     decision = _evaluate_by_rule(snapshot, alert, rule, labels, evidence)
     if alert.suppression:
         decision = suppressed_alerts.soften(snapshot, alert, rule, decision)
+    elif decision.reason is Reason.ALERT_FIRES and own_pods.is_answered_by_strike(snapshot, alert):
+        decision = _evaluate_pause(snapshot, alert)
     canary = snapshot.canary
     if decision.verdict is Verdict.PAUSE and canary and canary.has_resumed(build_pause(canary, alert, decision)):
         return Decision(Verdict.IGNORE, Reason.ALERT_RESUMED, f"a person has ended the pause by {alert.name}")

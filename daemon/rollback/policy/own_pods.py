@@ -5,10 +5,11 @@ import math
 
 from daemon.cluster.correlation import drain_time as _drain_time
 from daemon.cluster.correlation import versions
-from daemon.model.alert import SILENCED, Alert
+from daemon.model.alert import SILENCED, YIELDS_ANNOTATION, Alert
 from daemon.model.canary import CanaryPhase
 from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
 from daemon.model.snapshot_parts import AlertEvidence
+from daemon.model.verdict import can_hold
 from daemon.rollback.policy import preconditions, succession
 from daemon.util.parsing import formats
 
@@ -82,6 +83,19 @@ def check_doubt(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence)
         Verdict.IGNORE, Reason.AMBIGUOUS,
         f"it can be about {other.canary}, which had requests until its rollback at {other.zeroed_at:%H:%M:%SZ}",
     )  # fmt: skip
+
+
+def is_answered_by_strike(snapshot: CanarySnapshot, alert: Alert) -> bool:
+    """Whether the errors of the last strike can keep one of Pullback's own alerts firing.
+
+    They must not count twice. The alert holds the release meanwhile, and the detection judges the second chance.
+    """
+    canary, struck_at = snapshot.canary, snapshot.traffic.struck_at
+    if canary is None or struck_at is None or alert.annotations.get(YIELDS_ANNOTATION) != "true":
+        return False
+    if not (canary.is_under_analysis and can_hold(canary)) or canary.is_by_replicas:
+        return False  # no revision is promoted under a critical alert (invariant 15)
+    return (snapshot.now - struck_at).total_seconds() <= _drain_time.estimate_delay(alert) + _RESOLVE_SECONDS
 
 
 def check_earlier_harm(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import datetime
 import json
 import re
@@ -15,6 +16,7 @@ from daemon.detection.policy.pacing import pace
 from daemon.detection.policy.pods import baseline
 from daemon.detection.policy.requests.harm_run import Rule
 from daemon.kubernetes.client import KubernetesClient
+from daemon.model.alert import WINDOW_ANNOTATION, YIELDS_ANNOTATION
 from daemon.model.measurements import Harm
 from daemon.setup.doctor import analysis
 from daemon.setup.doctor.examination import FindingSeverity
@@ -23,6 +25,7 @@ from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
 from tests.support.cluster.daemon_runner import Daemon, configuration, eventually, running
+from tests.support.cluster.limit_setup import protect
 from tests.support.servers.handler_server import HandlerServer
 from tests.support.servers.request_pods import PODS, RequestPod, add_pods, served
 
@@ -265,14 +268,15 @@ async def test_the_profile_of_a_canary_sets_its_tolerance_and_its_mode(cluster, 
             assert (await setup.record())["spec"]["trigger"] == "Detection"
 
 
+async def _stored_strikes(setup):
+    records = await setup.get("/apis/pullback.dev/v1alpha1/namespaces/{}", "canaryrevisions")
+    checks = (one for record in records["items"] for one in record.get("status", {}).get("checks", ()))
+    return next((one["verdict"].get("strikes") for one in checks), None)
+
+
 async def test_a_strike_is_stored_and_the_next_leader_rolls_back_at_the_second(cluster, setup, tmp_path):
     canary, stable = RequestPod(50, errors=0.5), RequestPod(450)
     detection = {**_QUICK, "mode": "act", "strike_duration": 4}
-
-    async def stored():
-        records = await setup.get("/apis/pullback.dev/v1alpha1/namespaces/{}", "canaryrevisions")
-        checks = (one for record in records["items"] for one in record.get("status", {}).get("checks", ()))
-        return next((one["verdict"].get("strikes") for one in checks), None)
 
     async with served(canary, stable):
         await setup.add_canary()
@@ -289,13 +293,38 @@ async def test_a_strike_is_stored_and_the_next_leader_rolls_back_at_the_second(c
         await setup.merge(CANARIES, "podinfo", {"spec": {"analysis": {"webhooks": hooks}}})
         async with running(cluster, tmp_path, detection=detection):
             await setup.wait_for_zero()
-            (strike,) = await eventually(stored)
+            (strike,) = await eventually(lambda: _stored_strikes(setup))
         assert "(status 500)" in strike["evidence"]
         assert await setup.records() == []
         async with running(cluster, tmp_path, detection=detection):
             # Flagger is suspended, so the leader itself ends the strike with the first weight.
             (record,) = await eventually(setup.records)
         assert f"its first strike was at {strike['at'][11:19]}" in record["spec"]["reason"]
+
+
+@pytest.mark.parametrize("is_unread", [False, True])
+async def test_an_own_alert_leaves_the_second_chance_while_the_pods_can_be_read(cluster, setup, tmp_path, is_unread):
+    canary, stable = RequestPod(50, errors=0.5), RequestPod(450)
+    annotations = {WINDOW_ANNOTATION: "90s", YIELDS_ANNOTATION: "true"}
+
+    async with served(stable), contextlib.AsyncExitStack() as canary_server:
+        await canary_server.enter_async_context(served(canary))
+        await protect(setup)
+        await add_pods(setup, [canary], [stable])
+        async with running(cluster, tmp_path, detection={**_QUICK, "mode": "act", "strike_duration": 60}) as daemon:
+            await setup.wait_for_zero()
+            await eventually(lambda: _stored_strikes(setup))
+            alert = builders.alert(setup.namespace)
+            own = alert | {"annotations": annotations}
+            assert await daemon.deliver(own) == "PAUSE alert-pauses"
+            assert await setup.records() == []
+            if is_unread:
+                await canary_server.aclose()
+
+            async def rolls_back():
+                return await daemon.deliver(own if is_unread else alert) == "ROLL_BACK alert-fires"
+
+            await eventually(rolls_back)
 
 
 @pytest.fixture

@@ -32,6 +32,7 @@ tests:
               value: "2.521%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 3m30s
         alertname: CanaryHighErrorRate
@@ -43,6 +44,7 @@ tests:
               value: "5%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 4m
         alertname: CanaryHighErrorRateFastBurn
@@ -71,6 +73,7 @@ tests:
               value: "27.28%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 2m45s
         alertname: CanaryHighErrorRateFastBurn
@@ -82,6 +85,7 @@ tests:
               value: "42.86%"
               threshold: "10 percentage points above stable"
               pullback_window: "70s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: a stable that fails as often is not the canary's fault, and 1% is noise

@@ -45,6 +45,7 @@ tests:
               value: "2.521%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 3m30s
         alertname: CanaryHighErrorRate
@@ -63,6 +64,7 @@ tests:
               value: "5%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 4m
         alertname: CanaryHighErrorRateFastBurn
@@ -98,6 +100,7 @@ tests:
               value: "27.27%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 2m45s
         alertname: CanaryHighErrorRateFastBurn
@@ -116,6 +119,7 @@ tests:
               value: "42.86%"
               threshold: "10 percentage points above stable"
               pullback_window: "70s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: 20% errors in a counter that was there before
@@ -148,6 +152,7 @@ tests:
               value: "5.406%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 2m45s
         alertname: CanaryHighErrorRateFastBurn
@@ -169,6 +174,7 @@ tests:
               value: "16.23%"
               threshold: "10 percentage points above stable"
               pullback_window: "70s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: a canary that failed from its first scrape on needs one scrape more
@@ -199,6 +205,7 @@ tests:
               value: "100%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 3m
         alertname: CanaryHighErrorRateFastBurn
@@ -217,6 +224,7 @@ tests:
               value: "100%"
               threshold: "10 percentage points above stable"
               pullback_window: "70s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
 
   - name: a canary of one request in four seconds that fails them all is for the fast rule alone
@@ -249,6 +257,7 @@ tests:
               value: "100%"
               threshold: "10 percentage points above stable"
               pullback_window: "70s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorratefastburn"
       - eval_time: 3m
         alertname: CanaryHighErrorRate
@@ -408,6 +417,7 @@ tests:
               value: "27.27%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
 
   - name: version unknown names no version
@@ -436,6 +446,7 @@ tests:
               value: "27.28%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
 
   - name: the alert ends when the canary gets no more requests
@@ -465,6 +476,7 @@ tests:
               value: "100%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
       - eval_time: 5m
         alertname: CanaryHighErrorRate
@@ -573,6 +585,7 @@ tests:
               value: "100%"
               threshold: "1.5 percentage points above stable"
               pullback_window: "90s"
+              pullback_yields_to_strike: "true"
               runbook: "docs/runbook.md#canaryhigherrorrate"
 
   - name: the watchdog always fires

@@ -6,8 +6,8 @@ import urllib.parse
 import pytest
 
 from daemon.cluster.correlation import versions
-from daemon.model.alert import LabelNames
-from daemon.model.canary import CanaryPhase
+from daemon.model.alert import WINDOW_ANNOTATION, YIELDS_ANNOTATION, LabelNames
+from daemon.model.canary import CanaryPhase, ObjectKind
 from daemon.model.decision import Verdict
 from daemon.model.rollback import RollbackPhase, Timeline
 from daemon.model.snapshot_parts import AlertEvidence, TrafficFacts
@@ -185,3 +185,39 @@ def test_people_read_the_version_that_differs(canary, stable, shown):
 @pytest.mark.parametrize(("suppression", "expected"), [("silenced", Verdict.IGNORE), ("inhibited", Verdict.PAUSE)])
 def test_an_old_alert_holds_the_fix_unless_a_person_has_silenced_it(suppression, expected, seconds):
     assert decide(RATE, seconds, suppression=suppression) is expected
+
+
+YIELDING = {WINDOW_ANNOTATION: "90s", YIELDS_ANNOTATION: "true"}
+GATES = {"hold_webhook_types": frozenset({"confirm-traffic-increase"})}
+
+
+def decide_after_strike(seconds, annotations=YIELDING, suppression="", **changes):
+    alert = dataclasses.replace(samples.alert(), annotations=annotations, suppression=suppression)
+    traffic = TrafficFacts(struck_at=samples.after(30))
+    facts = {"now": samples.after(30 + seconds), "traffic": traffic, "canary": samples.canary(**GATES)} | changes
+    return evaluation.evaluate_alert(samples.snapshot(**facts), alert, samples.ROLLBACK, LabelNames(), OWN).verdict
+
+
+@pytest.mark.parametrize("canary", [samples.canary(**GATES), samples.discovered()], ids=["Flagger", "no controller"])
+def test_an_own_alert_only_holds_until_the_errors_of_a_strike_have_left_its_window(canary):
+    verdicts = [decide_after_strike(seconds, canary=canary) for seconds in (35, 209, 211)]
+    assert verdicts == [Verdict.PAUSE, Verdict.PAUSE, Verdict.ROLL_BACK]
+
+
+def test_a_silenced_own_alert_still_holds_after_a_strike():
+    assert decide_after_strike(35, suppression="silenced") is Verdict.PAUSE
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        pytest.param({"annotations": {WINDOW_ANNOTATION: "90s"}}, id="the team's alert"),
+        pytest.param({"traffic": TrafficFacts()}, id="no strike"),
+        pytest.param({"canary": samples.canary()}, id="no gates"),
+        pytest.param({"canary": samples.discovered(object_kind=ObjectKind("apps/v1", "Deployment"))}, id="no weight"),
+        pytest.param({"canary": samples.canary(CanaryPhase.FAILED, **GATES)}, id="failed, with traffic"),
+        pytest.param({"request": samples.request()}, id="rolled back"),
+    ],
+)
+def test_a_strike_softens_no_other_alert(changes):
+    assert decide_after_strike(35, **changes) is Verdict.ROLL_BACK
