@@ -1,7 +1,7 @@
 # Needs Docker 25 or newer.
 # Base images and downloads are pinned by digest, Python packages by hash. `make lock` updates the hashes. For the digests of
 # the python image, see github.com/docker-library/repo-info.
-FROM python:3.11-slim-bookworm@sha256:0a310eeecf4e1f5a0743f9a6520c90c88d089c903ca5fd283f501e3a805f5f89 AS base
+FROM python:3.15-slim-trixie@sha256:d802f03223b9e00604cd54574bcac1a4638914c43683d3f0afd6ebee35f25313 AS base
 
 FROM base AS build
 WORKDIR /src
@@ -15,7 +15,7 @@ COPY pyproject.toml README.md LICENSE ./
 COPY daemon ./daemon
 RUN /opt/build/bin/pip wheel --no-index --no-deps --no-build-isolation --wheel-dir /dist . \
  && /opt/pullback/bin/pip install --no-cache-dir --disable-pip-version-check --no-index --no-deps /dist/*.whl \
- && /opt/pullback/bin/pip uninstall --yes pip setuptools
+ && /opt/pullback/bin/pip uninstall --yes pip
 
 # cosign verifies images for checks of kind `signature`. The checksums are those in action.yml of
 # sigstore/cosign-installer, commit 3094a48.

@@ -15,7 +15,7 @@ help:                   ## this list
 	@grep -hE '^[a-z-]+: .*##' $(MAKEFILE_LIST) | sed -E 's/: .*## /\t/' | expand -t 18
 
 $(BIN)/python:
-	$(PYTHON) -c 'import sys; sys.exit("Pullback needs Python 3.11 or newer, this is " + sys.version.split()[0] if sys.version_info < (3, 11) else 0)'
+	$(PYTHON) -c 'import sys; sys.exit("Pullback needs Python 3.15 or newer, this is " + sys.version.split()[0] if sys.version_info < (3, 15) else 0)'
 	$(PYTHON) -m venv $(VENV)
 
 # A new release of a package must not break unchanged code. With `CONSTRAINTS=`, a new .venv gets the newest versions.
@@ -127,7 +127,7 @@ image:                  ## the container image; needs Docker
 generate: $(VENV)/installed ## files that are generated from the code
 	$(BIN)/python -m tests.support.docs.generate
 
-ui:                     ## the built files of the dashboard; needs Node.js 20 or newer
+ui:                     ## the built files of the dashboard; needs Node.js 26 or newer
 	cd daemon/server/dashboard/ui && npm ci --ignore-scripts --no-audit --no-fund && npm run --silent build
 
 # Zensical keeps its cache in the files of .cache. Its flag --clean would also delete the programs in the folders there.
@@ -136,7 +136,7 @@ docs: $(VENV)/installed  ## the documentation as a website in site/
 	mkdir -p .cache && find .cache -maxdepth 1 -type f -delete
 	$(BIN)/zensical build --strict
 
-COMPILE := $(BIN)/uv pip compile --quiet --no-emit-index-url --no-header --universal --python-version 3.11 $(or $(ARGS),--upgrade)
+COMPILE := $(BIN)/uv pip compile --quiet --no-emit-index-url --no-header --universal --python-version 3.15 $(or $(ARGS),--upgrade)
 BUILD_REQUIRES := import tomllib; print(*tomllib.load(open("pyproject.toml", "rb"))["build-system"]["requires"], sep="\n")
 
 # This target installs none of the locked packages, so it also works when they contradict pyproject.toml.

@@ -1,7 +1,5 @@
 """Fixtures for all tests. Every test fails if it leaves a running task."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

@@ -9,13 +9,10 @@ jobs:
   newest:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
-    strategy:
-      fail-fast: false
-      matrix: {python: ["3.11", "3.14"]}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
-        with: {python-version: "${{ matrix.python }}"}
+        with: {python-version: "3.15"}
       - run: make --keep-going demo test CONSTRAINTS=
   seeds:
     runs-on: ubuntu-24.04
@@ -23,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - run: make test-slow
   simulate:
     runs-on: ubuntu-24.04
@@ -31,7 +28,7 @@ jobs:
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - name: Simulate releases with seeds that no earlier run has used
         run: make simulate SEEDS="$((GITHUB_RUN_NUMBER * 100000))-" SECONDS=3600
   cluster:
@@ -52,7 +49,7 @@ jobs:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
         with: {fetch-depth: 0}
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - name: Install Helm 4, because the tests rely on server-side apply
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/helm" --override-channels --channel conda-forge 'kubernetes-helm=4'

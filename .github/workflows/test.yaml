@@ -9,13 +9,10 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
-    strategy:
-      fail-fast: false
-      matrix: {python: ["3.11", "3.12", "3.13", "3.14"]}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
-        with: {python-version: "${{ matrix.python }}"}
+        with: {python-version: "3.15"}
       - run: .ci/run
   demo:
     runs-on: ubuntu-24.04
@@ -23,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - run: make demo
   docs:
     runs-on: ubuntu-24.04
@@ -31,7 +28,7 @@ jobs:
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - run: make docs
   fuzz:
     runs-on: ubuntu-24.04
@@ -39,5 +36,5 @@ jobs:
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
-        with: {python-version: "3.11"}
+        with: {python-version: "3.15"}
       - run: make fuzz FUZZ_SECONDS=300

@@ -6,7 +6,7 @@ import math
 import os
 import pathlib
 import urllib.parse
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from daemon.model.canary import CanaryRef
 from daemon.util.parsing import formats
@@ -14,7 +14,7 @@ from daemon.util.parsing import formats
 if TYPE_CHECKING:
     from daemon.settings import Settings
 
-Commands: TypeAlias = "argparse._SubParsersAction[argparse.ArgumentParser]"  # argparse has no public name for it
+type Commands = argparse._SubParsersAction[argparse.ArgumentParser]  # argparse has no public name for it
 
 
 def add_config(parser: argparse._ActionsContainer, otherwise: str = "the built-in defaults") -> None:
@@ -70,14 +70,14 @@ def add_all_namespaces(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def load_settings(options: argparse.Namespace) -> "Settings":
+def load_settings(options: argparse.Namespace) -> Settings:
     """The configuration file, with the cluster that the arguments select. Raises ConfigurationError."""
     from daemon import settings  # noqa: PLC0415 - ``--help`` needs no settings
 
     return select_cluster(settings.load(options.config), options)
 
 
-def select_cluster(loaded: "Settings", options: argparse.Namespace) -> "Settings":
+def select_cluster(loaded: Settings, options: argparse.Namespace) -> Settings:
     """The settings, with the kubeconfig and the context of the arguments."""
     selected = {name: getattr(options, name, None) for name in ("kubeconfig", "context")}
     changes = {name: value for name, value in selected.items() if value is not None}
@@ -86,11 +86,11 @@ def select_cluster(loaded: "Settings", options: argparse.Namespace) -> "Settings
     return loaded.model_copy(update={"kubernetes": loaded.kubernetes.model_copy(update=changes)})
 
 
-def read_canary_ref(options: argparse.Namespace, settings: "Settings") -> CanaryRef:
+def read_canary_ref(options: argparse.Namespace, settings: Settings) -> CanaryRef:
     return CanaryRef(read_namespace(options, settings), options.name)
 
 
-def read_namespace(options: argparse.Namespace, settings: "Settings") -> str:
+def read_namespace(options: argparse.Namespace, settings: Settings) -> str:
     """``--namespace``, else the namespace that kubectl would use. Raises ConfigurationError."""
     if options.namespace:
         return str(options.namespace)
@@ -112,7 +112,7 @@ def parse_duration(text: str) -> float:
     try:
         seconds = formats.parse_duration(text)
         datetime.timedelta(seconds=seconds)  # raises OverflowError if the duration is too long
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise argparse.ArgumentTypeError(f"expected a duration such as 90s, 30m or 4h, got {text!r}") from None
     return seconds
 

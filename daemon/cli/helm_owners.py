@@ -34,7 +34,7 @@ async def describe_borrowed(client: KubernetesClient, canary: Canary) -> str:
 async def _is_of(client: KubernetesClient, namespace: str, config_map: str, release: str) -> bool:
     try:
         return _read_release(await client.get(CONFIG_MAPS, namespace, config_map)) == release
-    except (errors.NotFound, errors.Rejected):
+    except errors.NotFound, errors.Rejected:
         return False
 
 

@@ -35,7 +35,7 @@ class AlertBurst:
     def is_active(self) -> bool:
         return not self._ended.is_set()
 
-    def add(self, ref: CanaryRef, answer: "asyncio.Future[Any]") -> None:
+    def add(self, ref: CanaryRef, answer: asyncio.Future[Any]) -> None:
         """Counts an alert until it has its answer."""
         self._waiting[ref] += 1
         answer.add_done_callback(functools.partial(self._handle_answer, ref))
@@ -54,7 +54,7 @@ class AlertBurst:
         """Calls the last callback of each canary when the active burst ends."""
         self._deferred[ref] = callback
 
-    def _handle_answer(self, ref: CanaryRef, answer: "asyncio.Future[Any]") -> None:
+    def _handle_answer(self, ref: CanaryRef, answer: asyncio.Future[Any]) -> None:
         self._waiting[ref] -= 1
         if not self._waiting[ref]:
             del self._waiting[ref]

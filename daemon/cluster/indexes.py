@@ -6,7 +6,6 @@ import heapq
 import itertools
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, KeysView
-from typing import TypeVar
 
 from daemon.model.canary import CanaryRef
 from daemon.model.rollback import Rollback
@@ -42,11 +41,8 @@ _MAX_LINKED_SERVICES = 5_000
 RouteGroups = dict[tuple[str, str], dict[str, Route]]
 """Route objects by kind and namespace, then by name. All objects of a group have the same consent."""
 
-Key = TypeVar("Key")
-Value = TypeVar("Value")
 
-
-def discard(index: dict[Key, set[Value]], key: Key, value: Value) -> None:
+def discard[Key, Value](index: dict[Key, set[Value]], key: Key, value: Value) -> None:
     """Removes a value, and the set if it is then empty. Otherwise the index would grow with deleted objects."""
     values = index.get(key)
     if values is not None:
@@ -153,7 +149,7 @@ def _check_zero(route: Route, backends: CanaryBackends, status: RouteStatus) -> 
         return status
     try:
         refusal = ownership.refuse_patch(backends, route, status.zero, Grants())  # it adds no mirror: no grant applies
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         return status
     return dataclasses.replace(status, zero_refusal=refusal)
 
@@ -343,11 +339,11 @@ class RouteIndex:
             _remove_route(self._by_service, service, ref)
 
 
-def _add_route(index: dict[Key, RouteGroups], key: Key, route: Route) -> None:
+def _add_route[Key](index: dict[Key, RouteGroups], key: Key, route: Route) -> None:
     index.setdefault(key, {}).setdefault((route.ref.kind, route.ref.namespace), {})[route.ref.name] = route
 
 
-def _remove_route(index: dict[Key, RouteGroups], key: Key, ref: RouteRef) -> None:
+def _remove_route[Key](index: dict[Key, RouteGroups], key: Key, ref: RouteRef) -> None:
     groups = index[key]
     del groups[ref.kind, ref.namespace][ref.name]
     if not groups[ref.kind, ref.namespace]:

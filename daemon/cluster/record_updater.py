@@ -2,7 +2,6 @@
 
 import dataclasses
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from daemon.cluster.store import Store
 from daemon.model import protocols
@@ -12,8 +11,6 @@ from daemon.model.rollback import Rollback, StatusPatch
 from daemon.util import errors
 from daemon.util.concurrency import conflicts
 from daemon.util.concurrency.turns import Turns
-
-Record = TypeVar("Record")
 
 
 class RecordUpdater:
@@ -79,7 +76,7 @@ class RevisionUpdater:
             )
 
 
-async def _write_with_retry(
+async def _write_with_retry[Record](
     description: str,
     *,
     read_store: Callable[[], Record | None],

@@ -9,7 +9,7 @@ import dataclasses
 import functools
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from daemon.cluster.alert_correlator import AlertCorrelator
 from daemon.cluster.burst import AlertBurst
@@ -50,8 +50,6 @@ from daemon.util.concurrency.time_slices import TimeSlices, UpdatePriority, Upda
 from daemon.util.concurrency.turns import Turns
 
 _Object = Canary | Route | Workload | Rollback | CanaryRevision
-_Answer = TypeVar("_Answer", bound=_Object | None)
-_Record = TypeVar("_Record", Rollback, CanaryRevision)
 
 
 class StoreListener(Protocol):
@@ -124,7 +122,7 @@ class Store(ClusterCache):
 
     # -- changes
 
-    async def put_answer(self, request: Awaitable[_Answer]) -> _Answer:
+    async def put_answer[Answer: _Object | None](self, request: Awaitable[Answer]) -> Answer:
         """Stores the answer of the API server, unless the watch has reported the deletion of its object meanwhile.
 
         Nothing would remove that object a second time.
@@ -230,7 +228,7 @@ class Store(ClusterCache):
                 self.drop_revision(revision.namespace, revision.name)
                 self.put_revision(revision)
 
-    def _rename(self, record: _Record) -> _Record:
+    def _rename[Record: (Rollback, CanaryRevision)](self, record: Record) -> Record:
         """Gives a record the name of its service."""
         stored = record.stored_name or record.canary.name
         ref = self.find_ref(CanaryRef(record.namespace, stored))

@@ -29,7 +29,7 @@ class QuietPods:
         try:
             async with asyncio.timeout(max(seconds, _MIN_LIST_SECONDS)):
                 found = await self._pods.find_pods(canary, self._store.workload(canary), stable=False)
-        except (errors.ExternalError, TimeoutError):
+        except errors.ExternalError, TimeoutError:
             return None
         pods: Sequence[MeasuredPod] = [pod for pod in found if pod.is_ready][:_MAX_PODS]
         counts = await asyncio.gather(*(self._count(pod, seconds) for pod in pods))

@@ -9,7 +9,7 @@ import asyncio
 import contextlib
 import dataclasses
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from daemon.cluster.burst import AlertBurst
 from daemon.cluster.store import Store
@@ -51,8 +51,6 @@ from daemon.rollback.reconcile_state import ReconcileStates
 from daemon.rollback.snapshot import SnapshotBuilder
 from daemon.util import system
 from daemon.util.concurrency.time_slices import iterate_in_slices
-
-_Result = TypeVar("_Result")
 
 _FIND_CANARIES_SECONDS = 1.0
 _ENDED_SECONDS = 30.0
@@ -260,7 +258,7 @@ class RequestMonitor:
         followed = self._measured.get(canary.ref)
         return followed.state.measured if followed is not None else protection.read_measured(canary)
 
-    async def read_in_turn(self, read: Callable[[], Coroutine[Any, Any, _Result]]) -> _Result:
+    async def read_in_turn[Result](self, read: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
         """Runs further reads within the CPU share of the detection."""
         return await self._scheduler.run_guest(read)
 

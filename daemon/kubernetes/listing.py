@@ -9,7 +9,7 @@ import contextlib
 import dataclasses
 import functools
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from daemon.kubernetes.client import PAGE_SIZE, KubernetesClient
 from daemon.kubernetes.transport.responses import ReceivedObject
@@ -17,7 +17,6 @@ from daemon.model.resources import Resource
 from daemon.util import errors
 from daemon.util.parsing.lenient import at, sequence
 
-_Result = TypeVar("_Result")
 Receive = Callable[[ReceivedObject], None]
 
 _CONNECTIONS = 32
@@ -109,7 +108,7 @@ def _add(objects: dict[tuple[str, str], ReceivedObject], received: ReceivedObjec
     objects[received.key] = received
 
 
-async def gather(reads: Iterable[Awaitable[_Result]]) -> list[_Result]:
+async def gather[Result](reads: Iterable[Awaitable[Result]]) -> list[Result]:
     """Like ``asyncio.gather``, but the first error ends the other reads. Unlike a task group, it keeps its type."""
     tasks = [asyncio.ensure_future(read) for read in reads]
     try:

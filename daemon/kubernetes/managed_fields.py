@@ -37,5 +37,5 @@ def read_last_applied(document: _Json) -> _Json:
     """The manifest of the last client-side apply. Empty if there was none."""
     try:
         return mapping(json_reader.loads(text(at(document, "metadata", "annotations", LAST_APPLIED)) or "{}"))
-    except (RecursionError, ValueError):
+    except RecursionError, ValueError:
         return {}

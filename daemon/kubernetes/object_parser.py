@@ -8,19 +8,17 @@ import functools
 import pathlib
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from typing import Any, Concatenate
 
 from daemon.util import errors
 
 _UNEXPECTED = (ArithmeticError, AttributeError, LookupError, RecursionError, TypeError, ValueError)
 """Errors that Python raises if a value has another type or range than the code expects."""
 
-P = ParamSpec("P")
-T = TypeVar("T")
-Parser = Callable[Concatenate[Mapping[str, Any], P], T]
+type Parser[**P, T] = Callable[Concatenate[Mapping[str, Any], P], T]
 
 
-def object_parser(kind: str) -> Callable[[Parser[P, T]], Parser[P, T]]:
+def object_parser[**P, T](kind: str) -> Callable[[Parser[P, T]], Parser[P, T]]:
     """Decorates a function that parses objects of this kind: it raises only Unreadable for an unexpected form."""
 
     def decorate(parse: Parser[P, T]) -> Parser[P, T]:
@@ -36,7 +34,7 @@ def object_parser(kind: str) -> Callable[[Parser[P, T]], Parser[P, T]]:
     return decorate
 
 
-def parse_readable(parse: Callable[[Mapping[str, Any]], T], documents: Iterable[Mapping[str, Any]]) -> Iterator[T]:
+def parse_readable[T](parse: Callable[[Mapping[str, Any]], T], documents: Iterable[Mapping[str, Any]]) -> Iterator[T]:
     """Parses the documents and skips those that are unreadable."""
     for document in documents:
         with contextlib.suppress(errors.Unreadable):

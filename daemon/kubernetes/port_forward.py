@@ -114,7 +114,7 @@ async def _reach_service(
     body = await request.body.as_bytes() if request.body else None
     try:
         return await send(request)
-    except (aiohttp.ClientConnectorDNSError, aiohttp.ServerDisconnectedError):
+    except aiohttp.ClientConnectorDNSError, aiohttp.ServerDisconnectedError:
         # The API server would not pass credentials on.
         if len(names) != 2 or not _PLAIN_HEADERS.issuperset(map(str.lower, request.headers)):
             raise

@@ -40,7 +40,7 @@ class KubernetesRouteClient:
     def client(self) -> KubernetesClient:
         return self._client
 
-    def using(self, client: KubernetesClient) -> "KubernetesRouteClient":
+    def using(self, client: KubernetesClient) -> KubernetesRouteClient:
         """The same client with another connection."""
         other = KubernetesRouteClient(client, self._cache, self._cluster_domain)
         other.served = self.served

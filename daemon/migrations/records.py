@@ -40,7 +40,7 @@ def complete_revision(record: CanaryRevision) -> CanaryRevision:
     """Adds the facts that an earlier release has stored only in texts."""
     checks = tuple(map(verdicts.complete_check, record.checks))
     milestones = _read_milestones(record) if record.milestones == Milestones() else record.milestones
-    if milestones == record.milestones and all(map(operator.is_, checks, record.checks)):
+    if milestones == record.milestones and all(map(operator.is_, checks, record.checks, strict=True)):
         return record
     return dataclasses.replace(record, checks=checks, milestones=milestones)
 

@@ -13,7 +13,7 @@ class Renames:
     """New names of fields, by their old names."""
     values: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """New values, by the old ones."""
-    below: Mapping[str, "Renames"] = dataclasses.field(default_factory=dict)
+    below: Mapping[str, Renames] = dataclasses.field(default_factory=dict)
     """The renames within fields, by their new names."""
 
     def upgrade(self, document: Any) -> Any:

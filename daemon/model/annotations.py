@@ -210,7 +210,7 @@ def _read_advance_rules(annotations: Mapping[str, str], by: str) -> tuple[tuple[
     """They do not apply to a request that somebody else has written after them."""
     try:
         fields = mapping(json_reader.loads(str(annotations.get(ADVANCE_RULES) or "{}").encode()))
-    except (RecursionError, ValueError):
+    except RecursionError, ValueError:
         return ()
     rules = mapping(fields.get("rules")) if fields.get("by") == by else {}
     return tuple((name, _parse_percent(percent) or 0.0) for name, percent in rules.items())

@@ -24,7 +24,7 @@ class Counts(NamedTuple):
     milliseconds: _Number = 0
     """What the ``timed`` requests took together."""
 
-    def add(self, other: "Counts", times: int = 1) -> "Counts":
+    def add(self, other: Counts, times: int = 1) -> Counts:
         return Counts(*(max(0, own + times * added) for own, added in zip(self, other, strict=True)))
 
     @property
@@ -77,6 +77,6 @@ def read_comparison(record: CanaryRevision | None) -> StoredComparison | None:
         return None
     try:
         found = msgspec.json.decode(record.comparison, type=StoredComparison)
-    except (msgspec.MsgspecError, RecursionError, UnicodeError):
+    except msgspec.MsgspecError, RecursionError, UnicodeError:
         return None
     return found if found.attempt == record.attempt else None

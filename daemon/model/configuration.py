@@ -181,7 +181,7 @@ def write_history(history: ConfigHistory | None) -> str | None:
 def read_history(stored: str) -> ConfigHistory | None:
     try:
         return msgspec.json.decode(stored, type=ConfigHistory) if stored else None
-    except (ValueError, RecursionError, msgspec.DecodeError):
+    except ValueError, RecursionError, msgspec.DecodeError:
         return None
 
 

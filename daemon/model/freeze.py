@@ -36,6 +36,6 @@ def read_freeze(value: str | None) -> Freeze | None:
         return None
     try:
         fields = mapping(json_reader.loads(str(value).encode()))
-    except (RecursionError, ValueError):
+    except RecursionError, ValueError:
         fields = {}
     return Freeze(*(truncate_line(field_text(fields, name), _MAX_TEXT_LENGTH) for name in ("by", "reason")))

@@ -127,7 +127,7 @@ class GateProfile:
     promotion: PromotionPolicy = PromotionPolicy()
     enforce: bool = False
     """Under the stage driver, no other client may raise the weight."""
-    chosen: "GateProfile | None" = dataclasses.field(default=None, compare=False, repr=False, kw_only=True)
+    chosen: GateProfile | None = dataclasses.field(default=None, compare=False, repr=False, kw_only=True)
     """The same profile without the soak times and the approval that are only defaults. ``None``: it has none."""
 
     @property

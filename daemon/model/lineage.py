@@ -18,7 +18,7 @@ So the stack has no version that people have undone, and the return of such a ve
 import dataclasses
 import functools
 from collections.abc import Sequence
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from daemon.model.version import Version
 
@@ -36,23 +36,20 @@ class LogEntry(Protocol):
     def is_partial(self) -> bool: ...
 
 
-_Entry = TypeVar("_Entry", bound=LogEntry)
-
-
 @dataclasses.dataclass(frozen=True, slots=True)
-class Lineage(Generic[_Entry]):
-    stack: tuple[_Entry, ...] = ()
+class Lineage[Entry: LogEntry]:
+    stack: tuple[Entry, ...] = ()
     """The version that serves, and then the way back."""
-    undone: _Entry | None = None
+    undone: Entry | None = None
     """The version from which people have returned to the one that serves."""
 
     @property
-    def way_back(self) -> tuple[_Entry, ...]:
+    def way_back(self) -> tuple[Entry, ...]:
         """The last good version, and those before it. An undo has none."""
         earlier = self.stack[1:] if self.undone is None else ()
         return tuple(entry for entry in earlier if not entry.is_partial)
 
-    def after(self, entry: _Entry) -> "Lineage[_Entry]":
+    def after(self, entry: Entry) -> Lineage[Entry]:
         depths = (depth for depth, kept in enumerate(self.stack) if kept.version.matches(entry.version))
         depth = next(depths, 1 if entry.is_undo else None)
         if depth is None:
@@ -61,6 +58,6 @@ class Lineage(Generic[_Entry]):
         return Lineage((entry, *self.stack[depth + 1 :]), undone)
 
 
-def trace(entries: Sequence[_Entry]) -> Lineage[_Entry]:
+def trace[Entry: LogEntry](entries: Sequence[Entry]) -> Lineage[Entry]:
     """``entries`` are all that stable has run, the newest first."""
     return functools.reduce(Lineage.after, reversed(entries), Lineage())

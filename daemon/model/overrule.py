@@ -24,7 +24,7 @@ class JudgedVersion(msgspec.Struct, frozen=True, omit_defaults=True, rename="cam
     config_digests: str = ""
     """Flagger's digests of the ConfigMaps and Secrets."""
 
-    def is_same(self, other: "JudgedVersion") -> bool:
+    def is_same(self, other: JudgedVersion) -> bool:
         """In doubt it is another version, which the detection judges as usual."""
         if not self.version.matches(other.version) or self.config_digests != other.config_digests:
             return False
@@ -37,5 +37,5 @@ class JudgedVersion(msgspec.Struct, frozen=True, omit_defaults=True, rename="cam
 def read_judged_version(stored: str) -> JudgedVersion | None:
     try:
         return msgspec.json.decode(stored, type=JudgedVersion) if stored else None
-    except (ValueError, RecursionError, msgspec.DecodeError):
+    except ValueError, RecursionError, msgspec.DecodeError:
         return None

@@ -75,7 +75,7 @@ def read_evidence(value: str) -> Evidence | None:
         fields = json_reader.loads(value.encode())
         requests, alerts, write = (_read_link(fields, name) for name in ("requests", "alerts", "write"))
         at = formats.parse_time(fields["at"])
-    except (LookupError, RecursionError, TypeError, ValueError):
+    except LookupError, RecursionError, TypeError, ValueError:
         return None
     measured = frozenset(source for source in Source if source in lenient.sequence(fields.get("measured")))
     return None if at is None else Evidence(at, requests, alerts, write, fields.get("wasProtected") is True, measured)

@@ -437,7 +437,7 @@ class PodTemplate:
     def config_sources(self) -> ConfigSources:
         return find_sources(mapping(self.document.get("spec")))
 
-    def restart(self, at: datetime.datetime) -> "PodTemplate":
+    def restart(self, at: datetime.datetime) -> PodTemplate:
         """The same version with new pods, as after ``kubectl rollout restart``."""
         metadata = mapping(self.document.get("metadata"))
         annotations = {**mapping(metadata.get("annotations")), RESTARTED_AT: at.isoformat()}

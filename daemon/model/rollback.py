@@ -227,7 +227,7 @@ class Rollback:
         """Whether such a rollback may write into this record. A dry run and a real rollback never share one."""
         return not self.is_finished and self.dry_run is dry_run
 
-    def has_same_progress(self, other: "Rollback") -> bool:
+    def has_same_progress(self, other: Rollback) -> bool:
         """Whether both have the same progress towards zero. Leader tasks write their fields independently of it."""
         blank: dict[str, Any] = {"resource_version": "", "evidence": None, "cleanup": None, "notices": (),
                                  "drill_result": None, "follow_ups": ()}  # fmt: skip

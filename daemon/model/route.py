@@ -183,7 +183,7 @@ class Route:
     """The daemon owns fields of the object, so a server-side apply that changes them has a conflict."""
     appliers: Mapping[str, Mapping[str, Any]] = dataclasses.field(default_factory=dict, compare=False)
     """The fields of each manager that applies on the server side, as ``managedFields`` has them."""
-    before_own_write: "Route | None" = dataclasses.field(default=None, compare=False, repr=False)
+    before_own_write: Route | None = dataclasses.field(default=None, compare=False, repr=False)
     """With ``has_own_fields``: the last version without them, if this process has seen one. The cache adds it."""
     uid: str = ""
     created: str = dataclasses.field(default="", kw_only=True)
@@ -219,7 +219,7 @@ class Route:
     _rules_by_service: Mapping[Service, tuple[int, ...]] = dataclasses.field(init=False, repr=False, compare=False)
 
     @property
-    def last_without_own_fields(self) -> "Route | None":
+    def last_without_own_fields(self) -> Route | None:
         return self.before_own_write if self.has_own_fields else self
 
     def __post_init__(self) -> None:
@@ -279,7 +279,7 @@ class CanaryBackends:
         return frozenset(backend.key for backend in self.canary if backend.subset)
 
     @property
-    def of_both_versions(self) -> "CanaryBackends":
+    def of_both_versions(self) -> CanaryBackends:
         """For a search of route objects that also finds those that lead only to stable."""
         return dataclasses.replace(self, canary=self.canary | self.stable)
 

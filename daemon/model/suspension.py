@@ -58,5 +58,5 @@ def read(value: str | None) -> Suspension | None:
             Switch(switch) if switch else None,
             original if isinstance(original, int) else None,
         )
-    except (LookupError, RecursionError, TypeError, ValueError):
+    except LookupError, RecursionError, TypeError, ValueError:
         return Suspension("(unreadable)")

@@ -36,21 +36,21 @@ class Version(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
     def spec(self) -> tuple[tuple[str, ...], str]:
         return self.images, self.spec_hash
 
-    def has_images_of(self, other: "Version") -> bool:
+    def has_images_of(self, other: Version) -> bool:
         return self.images == other.images
 
-    def has_spec_of(self, other: "Version") -> bool:
+    def has_spec_of(self, other: Version) -> bool:
         return self.spec == other.spec
 
-    def has_content_of(self, other: "Version") -> bool:
+    def has_content_of(self, other: Version) -> bool:
         return self.config_maps == other.config_maps
 
-    def matches(self, other: "Version") -> bool:
+    def matches(self, other: Version) -> bool:
         """Whether no difference is known that a revert could undo. So a rotated Secret does not hide an undo."""
         pairs = ((digest, other.config_maps.get(name, UNKNOWN)) for name, digest in self.config_maps.items())
         return self.has_spec_of(other) and all(own == theirs or UNKNOWN in {own, theirs} for own, theirs in pairs)
 
-    def has_other_secrets(self, other: "Version") -> bool:
+    def has_other_secrets(self, other: Version) -> bool:
         return self.secrets != other.secrets and None not in {self.secrets, other.secrets}
 
     @property

@@ -53,7 +53,7 @@ def read(value: str | None) -> WebhookCopy | None:
     try:
         fields = json_reader.loads(value or "{}")
         webhooks = tuple(map(mapping, sequence(fields["webhooks"])))
-    except (LookupError, RecursionError, TypeError, ValueError):
+    except LookupError, RecursionError, TypeError, ValueError:
         return None
     return WebhookCopy(
         webhooks,

@@ -75,12 +75,12 @@ async def restored(
                 was_restored = await reverts.write_config_map(canary, change)
                 if not was_restored and change.current.digest != ABSENT:  # a revert deletes nothing
                     written.append(change)
-            except (errors.Rejected, errors.AdmissionFailed):
+            except errors.Rejected, errors.AdmissionFailed:
                 # A policy can forbid what the role allows. The earlier image can still end the harm.
                 if choice.keeps_spec or change.current.digest == ABSENT:
                     raise
         yield
-    except (errors.Rejected, errors.AdmissionFailed, errors.Conflict):
+    except errors.Rejected, errors.AdmissionFailed, errors.Conflict:
         for change in written:
             with contextlib.suppress(errors.ExternalError):
                 if not is_overtaken(choice, replaced, (await reverts.read(canary)).workload):

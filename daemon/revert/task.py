@@ -8,7 +8,7 @@ import asyncio
 import contextlib
 import dataclasses
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy import bake_failures
@@ -38,7 +38,6 @@ _STEP_SECONDS = 2.0
 _POLL_SECONDS = 0.5
 """Between two steps of the command."""
 
-T = TypeVar("T")
 _Hold = Callable[[Canary], contextlib.AbstractAsyncContextManager[object]]
 """Surrounds the write of the pod template. It can suspend a GitOps object that would undo the write, and yield a
 text about that."""
@@ -182,7 +181,7 @@ def _replacing(choice: ChosenVersion, state: RevertState) -> ChosenVersion:
     )
 
 
-async def _retry(write: Callable[[], Awaitable[T]]) -> T:
+async def _retry[T](write: Callable[[], Awaitable[T]]) -> T:
     """Repeats a write after a conflict, because controllers write the same objects."""
     return await conflicts.retry(write, pause=0.05)
 

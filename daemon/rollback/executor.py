@@ -220,7 +220,7 @@ class Executor:
         return await conflicts.retry(update, refresh=refresh)
 
 
-async def _cancel(tasks: list["asyncio.Task[StepResult]"]) -> None:
+async def _cancel(tasks: list[asyncio.Task[StepResult]]) -> None:
     """If the pass is cancelled, its steps are cancelled, too."""
     running = [task for task in tasks if not task.done()]
     for task in running:

@@ -103,7 +103,7 @@ class ControllerFailureTask(Task):
         try:
             async with asyncio.timeout(_EVENTS_SECONDS if self._is_at_zero(canary) else _SETTLE_SECONDS):
                 return await self._list_events(canary.object_kind.kind, ref.namespace, ref.name)
-        except (errors.ExternalError, TimeoutError):
+        except errors.ExternalError, TimeoutError:
             return ()
 
     def _has_own_zero(self, canary: Canary) -> bool:

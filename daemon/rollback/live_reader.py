@@ -94,7 +94,7 @@ class LiveReader:
                     await _complete(self._release_reads(canary))
                     if self._summarize(canary.ref) != before:
                         await _complete(self._other_reads(canary))  # for the repetition of the alert
-        except (errors.ExternalError, TimeoutError):
+        except errors.ExternalError, TimeoutError:
             return True
         return self._summarize(canary.ref) != before
 

@@ -34,7 +34,7 @@ class PendingAlert:
     rule: PolicyRule
     canary: CanaryRef
     received_at: datetime.datetime
-    answer: "asyncio.Future[Decision]"
+    answer: asyncio.Future[Decision]
     source: AlertSource = AlertSource.ALERTMANAGER
     matched_by: str = ""
     evidence: AlertEvidence = dataclasses.field(default_factory=AlertEvidence)

@@ -4,8 +4,6 @@ By default, all pods become ready. A test or the demo can make the pods of a rev
 status immediately. After ``start``, the simulator runs continuously, and pods need some time to start.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import logging

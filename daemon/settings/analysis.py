@@ -187,7 +187,7 @@ class ProfileDetectionSettings(Group):
     strike_duration: Seconds | None = None
     """Replaces ``detection.strike_duration``."""
 
-    def apply_to(self, common: "DetectionSettings") -> "DetectionSettings":
+    def apply_to(self, common: DetectionSettings) -> DetectionSettings:
         return common.model_copy(update=self.model_dump(exclude_none=True))
 
 
@@ -275,7 +275,7 @@ class GateSettings(Group):
         return {DEFAULT_PROFILE: GateProfileSettings()} | profiles
 
     @pydantic.model_validator(mode="after")
-    def _check_profiles(self) -> "GateSettings":
+    def _check_profiles(self) -> GateSettings:
         for name, profile in self.profiles.items():
             unknown = sorted(set(profile.check_names) - set(self.checks))
             if unknown:
@@ -408,7 +408,7 @@ class DetectionSettings(Group):
     stable also gets requests that bypass the route. With 0, Pullback does not look for requests that hang."""
 
     @pydantic.model_validator(mode="after")
-    def _check_source(self) -> "DetectionSettings":
+    def _check_source(self) -> DetectionSettings:
         if self.source is CounterSource.GATEWAYS and not self.gateways:
             raise ValueError("source: gateways needs an entry in gateways")
         return self

@@ -142,7 +142,7 @@ class LeaseSettings(Group):
     """Time between two attempts to acquire or renew the ``Lease``. Must be less than ``renew_deadline``."""
 
     @pydantic.model_validator(mode="after")
-    def _check_order(self) -> "LeaseSettings":
+    def _check_order(self) -> LeaseSettings:
         if not self.duration > self.renew_deadline > self.retry_period:
             raise ValueError("expected duration > renew_deadline > retry_period")
         return self
@@ -213,7 +213,7 @@ class PrometheusSettings(Group):
     """Further headers, such as ``X-Scope-OrgID`` for Mimir."""
 
     @pydantic.model_validator(mode="after")
-    def _check_credentials(self) -> "PrometheusSettings":
+    def _check_credentials(self) -> PrometheusSettings:
         if self.bearer_token_file and self.password_file:
             raise ValueError("expected either bearer_token_file or password_file")
         return self

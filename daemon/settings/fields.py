@@ -10,7 +10,7 @@ import pkgutil
 import re
 import urllib.parse
 from collections.abc import Iterable, Mapping
-from typing import Annotated, Any, ClassVar, Protocol, TypeVar
+from typing import Annotated, Any, ClassVar, Protocol
 
 import pydantic
 
@@ -138,7 +138,7 @@ class FileSecret:
                 value = self.path.read_text("utf-8-sig").strip()
                 if self._is_valid(value):
                     self._value, self._version = value, version
-        except (OSError, UnicodeDecodeError):
+        except OSError, UnicodeDecodeError:
             return self._value
         return self._value
 
@@ -209,9 +209,6 @@ class Kind(Protocol):
         ...
 
 
-K = TypeVar("K", bound=Kind)
-
-
 def import_kinds(package: str, path: Iterable[str]) -> dict[str, Any]:
     """The modules of a package that have a ``KIND``, by that name."""
     kinds: dict[str, Any] = {}
@@ -222,7 +219,9 @@ def import_kinds(package: str, path: Iterable[str]) -> dict[str, Any]:
     return kinds
 
 
-def parse_entries(entries: Mapping[str, Any], kinds: Mapping[str, K], setting: str) -> dict[str, tuple[K, Any]]:
+def parse_entries[K: Kind](
+    entries: Mapping[str, Any], kinds: Mapping[str, K], setting: str
+) -> dict[str, tuple[K, Any]]:
     """The kind of each entry, and its options as an instance of that kind's ``Options``.
 
     ``setting`` is the name of the setting that contains the entries. Raises ConfigurationError with all invalid fields.

@@ -47,7 +47,7 @@ spec:
     spec:
       containers:
         - name: hello
-          image: python:3.13-alpine
+          image: python:3.15-alpine
           command: [python, /app/server.py]
           env: [{name: VERSION, value: v1}, {name: ERROR_RATE, value: "0"}]
           readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 2}
@@ -71,7 +71,7 @@ spec:
     spec:
       containers:
         - name: hello
-          image: python:3.13-alpine
+          image: python:3.15-alpine
           command: [python, /app/server.py]
           env: [{name: VERSION, value: v1}, {name: ERROR_RATE, value: "0"}]
           readinessProbe: {tcpSocket: {port: 8080}, periodSeconds: 2}
@@ -115,7 +115,7 @@ spec:
     spec:
       containers:
         - name: users
-          image: python:3.13-alpine
+          image: python:3.15-alpine
           command: [python, /app/users.py]
           resources: {requests: {cpu: 50m}}
           volumeMounts: [{name: app, mountPath: /app}]

@@ -49,7 +49,7 @@ spec:
       terminationGracePeriodSeconds: 1
       containers:
         - name: users
-          image: python:3.13-alpine
+          image: python:3.15-alpine
           resources: {requests: {cpu: 50m}}
           command:
             - python

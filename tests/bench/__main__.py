@@ -4,8 +4,6 @@ A ratio above its target is only reported, because the noise of the machine must
 fails.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import datetime

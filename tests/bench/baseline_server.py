@@ -1,7 +1,5 @@
 """The reference for alert intake: an aiohttp server that only decodes the JSON and counts the alerts."""
 
-from __future__ import annotations
-
 import json
 import sys
 

@@ -3,8 +3,6 @@
 Both daemons have twenty other active rollbacks, whose notices are still pending.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """CPU time and memory of the measurement of requests: 500 canaries under analysis, with 10 pods each."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import time
@@ -47,7 +45,7 @@ async def _serve_pod(reader: asyncio.StreamReader, writer: asyncio.StreamWriter)
             body = f'{others}http_requests_total{{status="200"}} {count}\n{buckets}'.encode()
             writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
             await writer.drain()
-    except (asyncio.IncompleteReadError, ConnectionError):
+    except asyncio.IncompleteReadError, ConnectionError:
         writer.close()
 
 

@@ -3,8 +3,6 @@
 In each scenario, the canary of another namespace gets an alert directly after the change.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Callable

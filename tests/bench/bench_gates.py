@@ -1,7 +1,5 @@
 """Response time of Flagger webhooks (5,000 per minute) with and without many simultaneous alerts."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import json

@@ -1,7 +1,5 @@
 """Throughput of alerts that need no action, compared with an aiohttp handler that only decodes the JSON."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from pathlib import Path
 

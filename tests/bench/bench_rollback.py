@@ -1,7 +1,5 @@
 """Time from the webhook to weight 0 in the API server, compared with one JSON Patch to the same server."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """Time per alert and memory with 100 and with 10,000 canaries, in two daemons."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Runs the embedded API server with many canaries in a separate process: `python -m tests.bench.cluster`."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -5,8 +5,6 @@ answer of the canary. With `--alerts`, Prometheus, Alertmanager and the shipped 
 detection. Prints a line for a Markdown table.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import os

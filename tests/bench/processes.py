@@ -1,7 +1,5 @@
 """The processes of a benchmark: API server, daemon, and reference server."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """The results of a benchmark: measured values, their reference, and whether a target is met."""
 
-from __future__ import annotations
-
 import math
 import statistics
 from collections.abc import Sequence

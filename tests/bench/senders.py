@@ -1,7 +1,5 @@
 """Sends prepared webhook bodies over persistent connections, so that the sender needs little CPU time."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Each long callback is one line of ``LOG`` in the directory of the configuration file, which is the last argument.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

@@ -1,7 +1,5 @@
 """Renders the chart with given values into Kubernetes objects."""
 
-from __future__ import annotations
-
 import functools
 import json
 from collections.abc import Mapping

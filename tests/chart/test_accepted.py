@@ -1,7 +1,5 @@
 """Every field of the rendered objects exists in the Kubernetes API. A real API server accepts them, too."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

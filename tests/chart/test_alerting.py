@@ -1,7 +1,5 @@
 """The chart contains the alert rules, the Alertmanager route and the dashboards from config/."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -5,8 +5,6 @@ in test_accepted use a real API server, which also checks types.
 The tests in test_installed_policy send requests to it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The configuration of the pods contains the values of the chart, and the daemon accepts it."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Any

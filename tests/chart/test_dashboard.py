@@ -1,7 +1,5 @@
 """The structure of the dashboard. The end-to-end tests run its queries."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from typing import Any

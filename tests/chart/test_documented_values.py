@@ -1,7 +1,5 @@
 """The chart accepts the values in the guides, and the daemon accepts the resulting configuration."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The CronJob for drills, and its permissions."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

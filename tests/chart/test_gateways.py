@@ -1,7 +1,5 @@
 """What the chart allows for ``detection.gateways``: to list their pods, and to read their metrics."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Permissions for the Secrets of Helm releases: none by default, otherwise only the necessary ones."""
 
-from __future__ import annotations
-
 import ast
 import re
 from typing import Any

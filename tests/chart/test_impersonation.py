@@ -1,7 +1,5 @@
 """The permission to impersonate the people who use buttons in Slack."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """An editor who is not an approver sends requests to a real API server with the admission policy of the chart."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import AsyncIterator

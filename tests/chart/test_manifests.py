@@ -1,7 +1,5 @@
 """Properties of every rendered object."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

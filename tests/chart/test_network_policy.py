@@ -1,7 +1,5 @@
 """The NetworkPolicy: incoming and outgoing connections of the daemon."""
 
-from __future__ import annotations
-
 import subprocess
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The pods of the daemon: probes, resources, distribution and security."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The schema and the documentation of the values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

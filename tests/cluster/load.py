@@ -99,7 +99,7 @@ class Users:
                 await reader.readexactly(0 if head.split()[1] == "304" else int(headers["content-length"]))
             status = int(head.split()[1])
             self.idle.append((reader, writer))
-        except (OSError, asyncio.IncompleteReadError, KeyError):
+        except OSError, asyncio.IncompleteReadError, KeyError:
             if writer:
                 writer.close()
         self.asset = headers.get("x-asset", self.asset)

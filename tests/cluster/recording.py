@@ -41,7 +41,7 @@ class Recorder:
     async def metrics(self, pod, port):
         try:
             return await asyncio.wait_for(self.api.read_from_pod(pod, port, "/metrics"), READ_SECONDS)
-        except (TimeoutError, ClusterError):
+        except TimeoutError, ClusterError:
             return None
 
     async def record(self, name, frames):

@@ -33,7 +33,7 @@ class Readers:
             return word
         original = DOCS.parent / word
         copy = self._folder / original.name
-        copy.write_text(original.read_text("utf-8").replace("python:3.13-alpine", f"{self._target.service_image}:v1"))
+        copy.write_text(original.read_text("utf-8").replace("python:3.15-alpine", f"{self._target.service_image}:v1"))
         return str(copy)
 
     async def release(self, lines, application, good_answer):

@@ -101,7 +101,7 @@ async def test_each_team_hears_only_of_its_own_release(target, report, tmp_path)
             assert outcome.seconds_to_zero < 30
             assert not unexplained_failures(users[release], NEW)
 
-        await asyncio.gather(*map(set_up, TEAM_NAMESPACES, ("flagger", "argo")))
+        await asyncio.gather(*map(set_up, TEAM_NAMESPACES, ("flagger", "argo"), strict=True))
         secret = manifests.resource("v1", "Secret", "channels", stringData=SECRETS)
         await Api(target, NAMESPACE, runner.api.session).create(secret)
         await runner.installation.install(VALUES)

@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
 
 async def test_the_bad_version_is_rolled_back_and_the_fix_ships(target, report, tmp_path):
     manifests = tmp_path / "hello.yaml"
-    manifests.write_text(MANIFESTS.read_text().replace("python:3.13-alpine", f"{target.service_image}:v1"))
+    manifests.write_text(MANIFESTS.read_text().replace("python:3.15-alpine", f"{target.service_image}:v1"))
     async with prepared(target, report, installs=False) as runner, contextlib.AsyncExitStack() as stack:
         await runner.api.renew_namespace(TUTORIAL_NAMESPACE)
         for line in read_commands():

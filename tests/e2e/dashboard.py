@@ -1,7 +1,5 @@
 """Runs the queries of the Grafana dashboard on the Prometheus of a running stack."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math

@@ -3,8 +3,6 @@
 The Kubernetes API, the kubelet and the control plane of the mesh are simulators.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

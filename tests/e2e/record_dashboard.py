@@ -3,8 +3,6 @@
 They show a rollback of the demo. Only this module needs Pillow.
 """
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import io

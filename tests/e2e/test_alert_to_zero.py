@@ -1,7 +1,5 @@
 """A complete rollback with real traffic, Prometheus, Alertmanager and Envoy."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The alert rules and routes from config/ in real Prometheus and Alertmanager."""
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Prometheus computes the expected values from the queries of the dashboard's charts."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The check `image` with a real registry (docker-registry of Debian): public, with a password, and with tokens."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

@@ -1,7 +1,5 @@
 """The check `promql` with a real Prometheus that scrapes a canary and a stable version."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The dashboard in a real browser: every page, live changes, hostile texts, and every action."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import time

@@ -1,7 +1,5 @@
 """The command `pullback demo`: its result, and that all its processes end."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -1,7 +1,5 @@
 """Pullback finds a failing canary by the counters of its pods and gateways, without Prometheus and Alertmanager."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import AsyncIterator

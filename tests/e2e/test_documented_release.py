@@ -4,8 +4,6 @@ version.
 tests/component/release/stage_driver/test_documented_release.py tests the other stages.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import AsyncIterator, Mapping

@@ -1,7 +1,5 @@
 """Drills during a release, with real Alertmanager, Envoy and daemon."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

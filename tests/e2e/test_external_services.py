@@ -1,7 +1,5 @@
 """Envoy applies VirtualServices of the sandbox, and reports errors."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """Envoy applies HTTPRoutes of the sandbox, and their status shows the result."""
 
-from __future__ import annotations
-
 import itertools
 from collections import Counter
 from typing import Any

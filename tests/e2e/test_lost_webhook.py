@@ -1,7 +1,5 @@
 """The only webhook of Alertmanager is lost. The daemon finds the alert by polling, and sends each notice once."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Child processes of the demo and the tests: errors at the start, and their end."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """The time from the first error to weight 0 with the alert rules and routes from config/, at 5% errors."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import datetime
 from pathlib import Path

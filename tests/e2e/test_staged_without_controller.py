@@ -5,8 +5,6 @@ and becomes the stable version. The other one fails its criteria at 25%, and its
 users.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -4,8 +4,6 @@ The test uses Istio (two VirtualServices with subsets) and the Gateway API (an H
 Alertmanager.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Mapping

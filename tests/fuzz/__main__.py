@@ -1,7 +1,5 @@
 """Runs every parser with random documents for a fixed time, and saves failures to the corpus (``make fuzz``)."""
 
-from __future__ import annotations
-
 import argparse
 import gc
 import hashlib

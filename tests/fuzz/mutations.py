@@ -1,7 +1,5 @@
 """Creates documents that differ from a valid one in a few values: other types, sizes or depths."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs a parser on one input, and finds the corpus."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.fuzz.targets import Target

@@ -1,7 +1,5 @@
 """For every document, a parser returns a value or raises a documented exception."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 The test compares two sizes in the same process, so that the speed of the machine does not matter.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from typing import Any

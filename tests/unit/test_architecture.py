@@ -1,7 +1,5 @@
 """Rules for the code: import layers, size of functions, and the use of system time and randomness."""
 
-from __future__ import annotations
-
 import ast
 import functools
 import re

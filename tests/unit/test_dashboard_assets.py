@@ -1,7 +1,5 @@
 """The built files of the dashboard: they belong to the sources, and load nothing from elsewhere."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

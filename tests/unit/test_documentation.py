@@ -1,7 +1,5 @@
 """Checks the documentation: links, paths, commands, examples, the navigation, and the map of packages."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

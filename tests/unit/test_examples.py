@@ -1,7 +1,5 @@
 """The manifests of config/: what Flagger, Istio and the planner make of them."""
 
-from __future__ import annotations
-
 import copy
 import re
 import urllib.parse

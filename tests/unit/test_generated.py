@@ -1,7 +1,5 @@
 """Generated files are up to date."""
 
-from __future__ import annotations
-
 import pytest
 
 from daemon.settings.fields import Regex, Seconds

@@ -1,11 +1,8 @@
 """Checks the Dockerfile, the locked requirements and the CI workflows. These tests need no Docker."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess
-import sys
 import tomllib
 import venv
 from pathlib import Path
@@ -121,4 +118,3 @@ def test_the_install_steps_install_pullback_without_the_sandbox(tmp_path: Path) 
     )
     assert demo.returncode == 1
     assert "the demo is not installed" in demo.stderr
-    assert sys.version_info >= (3, 11)

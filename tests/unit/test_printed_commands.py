@@ -1,7 +1,5 @@
 """Every ``pullback`` command in messages, documentation and configuration is valid."""
 
-from __future__ import annotations
-
 import argparse
 import functools
 import re

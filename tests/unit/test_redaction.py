@@ -1,7 +1,5 @@
 """Redaction of secrets: what is removed, what stays, and the time it takes. Also the truncation of evidence."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import string

@@ -1,7 +1,5 @@
 """Retired names and phrases do not return to code, documentation, configuration and chart."""
 
-from __future__ import annotations
-
 import io
 import re
 import tokenize

@@ -77,7 +77,7 @@ def print_names(words: Sequence[str], seconds: float = _MAX_SECONDS) -> int:
     timer.start()
     try:
         names = asyncio.run(_read_names(words, seconds))
-    except (errors.PullbackError, argparse.ArgumentError):
+    except errors.PullbackError, argparse.ArgumentError:
         return 0
     finally:
         timer.cancel()
@@ -115,7 +115,7 @@ async def _list(client: KubernetesClient, resource: Resource, namespace: str | N
     """Empty if the resource is not installed or not permitted."""
     try:
         return (await client.list(resource, namespace))[0]
-    except (errors.NotFound, errors.Rejected):
+    except errors.NotFound, errors.Rejected:
         return []
 
 

@@ -101,7 +101,7 @@ async def _read_secret(settings: Settings, secret: str) -> str:
         ) from error
     try:
         value = base64.b64decode(mapping(found.get("data"))[_KEY]).decode().strip()
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         value = ""
     if not value:
         raise errors.PullbackError(f"Secret {secret}: expected a text under the key {_KEY!r}")

@@ -235,7 +235,7 @@ async def _has_stable_data(client: KubernetesClient, canary: Canary, tracked: st
         return None
     try:
         own, copy = [await client.get(CONFIG_MAPS, canary.workload_namespace, one) for one in (name, f"{name}-primary")]
-    except (errors.NotFound, errors.Rejected):
+    except errors.NotFound, errors.Rejected:
         return None
     return mapping(own.get("data")) == mapping(copy.get("data"))
 

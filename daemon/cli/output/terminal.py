@@ -111,7 +111,7 @@ def format_table(
     widths = [max(measure(line[index]) for line in cells) for index in range(len(columns))]
     while width is not None and sum(widths) + 3 * (len(widths) - 1) > width and max(widths) > _MIN_COLUMN_WIDTH:
         widths[widths.index(max(widths))] -= 1
-    cells = [list(map(fit_to_width, line, widths)) for line in cells]
+    cells = [list(map(fit_to_width, line, widths, strict=True)) for line in cells]
     return "\n".join("   ".join(cell + " " * (width - measure(cell)) for cell, width in zip(line, widths, strict=True))
                      .rstrip() for line in cells)  # fmt: skip
 

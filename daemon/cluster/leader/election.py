@@ -18,7 +18,6 @@ import datetime
 import enum
 import math
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import TypeVar
 
 from daemon.cluster.leader.protocols import LeaseClient
 from daemon.model.resources import LeaderElectionConfig, LeaderElectionRecord
@@ -26,8 +25,6 @@ from daemon.util import errors, system
 
 # -- the lease
 
-
-Answer = TypeVar("Answer")
 
 _MIN_JITTER_FRACTION = 0.8
 """A delay with jitter is at least this part of the delay, and at most all of it."""
@@ -111,7 +108,6 @@ class LeaseClaim:
     async def release(self) -> None:
         """Tries for ``retry`` seconds. If it fails, the lease expires."""
         try:
-            # Before Python 3.11.3, asyncio.timeout() raises no TimeoutError in a cancelled task.
             released = await asyncio.wait_for(self._release(), self._config.retry)
         except (errors.ExternalError, TimeoutError) as error:
             self._is_uncertain = True
@@ -168,7 +164,7 @@ class LeaseClaim:
         self._observe(await self._request(request, until))
         return sent_at
 
-    async def _request(self, request: Awaitable[Answer], until: float) -> Answer:
+    async def _request[Answer](self, request: Awaitable[Answer], until: float) -> Answer:
         """Limits a request to half of ``renew_deadline``, so that there is time for a second one."""
         try:
             async with asyncio.timeout_at(min(until, _now() + self._config.renew_deadline / 2)):
@@ -338,7 +334,7 @@ class LeaderElector:
             await self._claim.release()
             await self._back_off(_now() - began)
 
-    async def _renew_until_lost(self, leadership: Leadership, work: "asyncio.Task[None]") -> str:
+    async def _renew_until_lost(self, leadership: Leadership, work: asyncio.Task[None]) -> str:
         """Returns why the lease was lost. Empty if the work has ended first."""
         renew_at = leadership.until - self._config.renew_deadline + self._claim.retry_delay()
         while True:
@@ -358,7 +354,7 @@ class LeaderElector:
             else:
                 renew_at = _now() + self._claim.retry_delay()
 
-    async def _stop_work(self, leadership: Leadership, work: "asyncio.Task[None]") -> None:
+    async def _stop_work(self, leadership: Leadership, work: asyncio.Task[None]) -> None:
         """Cancels the work and waits for its end while no other replica can lead, even if this method is cancelled."""
         reserve = self._config.duration - self._config.renew_deadline
         until = max(leadership.until + _STOP_FRACTION * reserve, _now() + _MIN_STOP_FRACTION * reserve)
@@ -382,7 +378,7 @@ class LeaderElector:
         await asyncio.sleep(self._claim.add_jitter(delay))
 
 
-def _describe_failure(work: "asyncio.Task[None]") -> str:
+def _describe_failure(work: asyncio.Task[None]) -> str:
     """Empty if the work was cancelled, has ended, or has noticed itself that this replica is not the leader."""
     error = None if work.cancelled() else work.exception()
     return "" if error is None or isinstance(error, NotLeadingError) else repr(error)

@@ -107,7 +107,7 @@ class RetentionTask:
             raise
         try:
             await deletion
-        except (errors.NotFound, errors.Conflict):
+        except errors.NotFound, errors.Conflict:
             return True  # deleted already, or changed: the next round decides again
         except errors.ExternalError as error:
             self._observer.task_failed(ref, "retention", error)

@@ -108,7 +108,7 @@ class _Growth(NamedTuple):
     start: float = 0.0
     grown: float = 0.0
 
-    def add(self, at_least: float, at_most: float) -> "_Growth":
+    def add(self, at_least: float, at_most: float) -> _Growth:
         start = min(self.start, at_most - self.grown)
         return _Growth(start, max(self.grown, at_least - start))
 
@@ -124,12 +124,12 @@ class _Cluster(NamedTuple):
     share: float = 0.0
     succeeded_at_flush: float = 0.0
 
-    def begin_anew(self, totals: Totals) -> "_Cluster":
+    def begin_anew(self, totals: Totals) -> _Cluster:
         """Keeps the counts, and forgets what has been lost since the last read."""
         given_up, incomplete = _Growth(math.inf, self.given_up.grown), _Growth(math.inf, self.incomplete.grown)
         return _Cluster(totals, given_up, incomplete, self.reported, self.share, totals.succeeded)
 
-    def add(self, totals: Totals, *, is_flushed: bool) -> "_Cluster":
+    def add(self, totals: Totals, *, is_flushed: bool) -> _Cluster:
         unanswered = totals.begun - totals.answered
         given_up = self.given_up.add(unanswered - totals.active, unanswered)
         # An update of the histogram since the last read has all answers that had ended before that read.

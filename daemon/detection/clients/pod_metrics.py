@@ -8,7 +8,7 @@ import math
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import aiohttp
 import yarl
@@ -27,8 +27,6 @@ from daemon.monitoring.request_metrics.page_lines import MAX_PAGE_BYTES
 from daemon.util import errors
 from daemon.util.concurrency.turns import Turns
 from daemon.util.http.http_client import open_response
-
-Result = TypeVar("Result")
 
 _MAX_SIDECAR_HISTOGRAM_BYTES, _MAX_GATEWAY_HISTOGRAM_BYTES = 2 * 1024 * 1024, 4 * 1024 * 1024
 """For an answer of Istio with histograms. Above this size, only its counters are read."""
@@ -227,7 +225,7 @@ class PodMetricsClient:
                     await self._request(pod, url, stream, closes=reconnects)
                     seconds = now() - stream.began - stream.own_seconds
                     found = await self._add_up(stream, page.read)
-            except (errors.ExternalError, TimeoutError):
+            except errors.ExternalError, TimeoutError:
                 await self._keep_cpu_share(pod.namespace, stream)
                 raise
             if found is not None and found.source == LINKERD.counter:
@@ -323,7 +321,7 @@ class PodMetricsClient:
             self._next_answer_of[namespace] = earliest + stream.cpu_seconds / _MAX_CPU_SHARE
             await asyncio.sleep(earliest - now)
 
-    async def _add_up(self, stream: PageStream, add_up: Callable[[], Result]) -> Result:
+    async def _add_up[Result](self, stream: PageStream, add_up: Callable[[], Result]) -> Result:
         if stream.size <= _LARGE_ANSWER_BYTES:
             return add_up()
         cpu_time, spent = self._cpu_time, 0.0

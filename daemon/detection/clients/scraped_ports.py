@@ -38,6 +38,6 @@ class ScrapedPorts:
                 pod = next((labels[one.label] for one in places if one.label in labels), "")
                 if (port := labels.get("instance", "").rpartition(":")[2]).isdecimal():
                     found.setdefault(pod, []).append(int(port))
-        except (errors.ExternalError, AttributeError, LookupError, TypeError, ValueError):
+        except errors.ExternalError, AttributeError, LookupError, TypeError, ValueError:
             return {}
         return found

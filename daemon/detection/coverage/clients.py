@@ -4,7 +4,7 @@ import asyncio
 import dataclasses
 import functools
 from collections.abc import Awaitable, Callable, Hashable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from daemon.cluster.store import Store
 from daemon.detection.coverage.policy import delivery as _delivery
@@ -26,8 +26,6 @@ from daemon.util.parsing import strict_yaml
 from daemon.util.parsing.fields import read_list, read_mapping, read_text
 from daemon.util.parsing.lenient import at, sequence
 
-_Result = TypeVar("_Result")
-
 _CACHE_SECONDS = 59.0
 _MAX_STATUS_BYTES = 32 * 1024 * 1024
 
@@ -42,7 +40,7 @@ class AnswerCache:
     def clear(self) -> None:
         self._answers = {}
 
-    async def get(self, key: Hashable, read: Callable[[], Awaitable[_Result]]) -> _Result:
+    async def get[Result](self, key: Hashable, read: Callable[[], Awaitable[Result]]) -> Result:
         async with self._lock:
             now = asyncio.get_running_loop().time()
             while self._answers and self._answers[oldest := next(iter(self._answers))][0] < now - _CACHE_SECONDS:
@@ -57,7 +55,7 @@ class AnswerCache:
                 self._answers[key] = (now, answer)
         if isinstance(answer, errors.ExternalError):
             raise answer.with_traceback(None)
-        result: _Result = answer
+        result: Result = answer
         return result
 
 

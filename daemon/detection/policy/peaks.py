@@ -29,7 +29,7 @@ class RecentRate(NamedTuple):
     requests: float = 0.0
     seconds: float = 0.0
 
-    def add(self, reading: Reading) -> "RecentRate":
+    def add(self, reading: Reading) -> RecentRate:
         kept = math.exp(-reading.seconds / _MEMORY_SECONDS)
         requests = self.requests * kept + _count_all(reading)
         # The time before the first request of a new service says nothing of its load.

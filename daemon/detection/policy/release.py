@@ -172,13 +172,13 @@ class ReleaseState:
         outage = self.memory.outage
         return outage is not None and outage.phase is phase
 
-    def remember(self, memory: ReleaseMemory) -> "ReleaseState":
+    def remember(self, memory: ReleaseMemory) -> ReleaseState:
         return dataclasses.replace(self, verdict=dataclasses.replace(self.verdict, memory=memory))
 
-    def see(self, sight: CanarySight) -> "ReleaseState":
+    def see(self, sight: CanarySight) -> ReleaseState:
         return self if sight == self.memory.sight else self.remember(dataclasses.replace(self.memory, sight=sight))
 
-    def follow(self, judgement: Judgement) -> "ReleaseState":
+    def follow(self, judgement: Judgement) -> ReleaseState:
         state = dataclasses.replace(self, service=judgement.service)
         return state if judgement.memory is self.memory else state.remember(judgement.memory)
 

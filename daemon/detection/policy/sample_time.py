@@ -38,7 +38,7 @@ class Span(NamedTuple):
     began: float = -math.inf
     ended: float = -math.inf
 
-    def add_read(self, at: float) -> "Span":
+    def add_read(self, at: float) -> Span:
         return Span(self.ended, at) if at > self.ended else self
 
     @property
@@ -61,7 +61,7 @@ class Steps(NamedTuple):
     def present(self) -> Step:
         return self.known[-1] if self.known else Step(-math.inf, None)
 
-    def follow(self, weight: float | None, now: float) -> "Steps":
+    def follow(self, weight: float | None, now: float) -> Steps:
         if self.known and weight == self.present.weight:
             return self
         return Steps((*self.known, Step(now, weight))[-_MAX_STEPS:])
@@ -116,7 +116,7 @@ class Freshness(NamedTuple):
 
     def follow(
         self, step: Step, sources: tuple[SourceProgress, ...], now: float, *, acts: bool, has_signs: bool = False
-    ) -> "Freshness":
+    ) -> Freshness:
         """``sources`` is empty while the canary has no traffic. ``has_signs``: evidence of a fault is rising."""
         # One sample never proves harm, however long it is. The release must not advance before the next one.
         is_behind = any(source.is_late(now, acts=acts) or (has_signs and source.is_coarse) for source in sources)

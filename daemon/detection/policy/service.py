@@ -27,7 +27,7 @@ class Reading(NamedTuple):
     def whole(self) -> RequestCounters:
         return self.stable if self.canary is None else add_up((self.stable, self.canary))
 
-    def join(self, later: "Reading") -> "Reading":
+    def join(self, later: Reading) -> Reading:
         canary = None if self.canary is None or later.canary is None else add_up((self.canary, later.canary))
         stable = add_up((self.whole, later.whole) if canary is None else (self.stable, later.stable))
         lifetime = later.lifetime or self.lifetime

@@ -8,10 +8,7 @@ import asyncio
 import contextvars
 import types
 from collections.abc import Callable, Coroutine, Generator
-from typing import Any, ParamSpec, TypeVar
-
-Result = TypeVar("Result")
-Arguments = ParamSpec("Arguments")
+from typing import Any
 
 _MEMORY_SECONDS = 1.0
 """Of CPU time, for the mean in ``CpuMeter.stretch``."""
@@ -37,7 +34,7 @@ class CpuMeter:
         seconds, self.seconds = self.seconds, 0.0
         return seconds
 
-    async def run(self, work: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+    async def run[Result](self, work: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
         """Counts ``work``, and the tasks that it starts with ``metered``."""
         token = _current.set(self)
         try:
@@ -46,7 +43,7 @@ class CpuMeter:
             _current.reset(token)
 
 
-async def metered(
+async def metered[**Arguments, Result](
     work: Callable[Arguments, Coroutine[Any, Any, Result]], *args: Arguments.args, **kwargs: Arguments.kwargs
 ) -> Result:
     """The body of a new task, which counts for the meter of the task that has started it."""
@@ -61,7 +58,7 @@ def charge(seconds: float) -> None:
 
 
 @types.coroutine
-def _time_steps(coroutine: Coroutine[Any, Any, Result], meter: CpuMeter) -> Generator[Any, None, Result]:
+def _time_steps[Result](coroutine: Coroutine[Any, Any, Result], meter: CpuMeter) -> Generator[Any, None, Result]:
     """Does what ``await`` does, and reads the clock around each step."""
     thrown: BaseException | None = None
     now = asyncio.get_running_loop().time

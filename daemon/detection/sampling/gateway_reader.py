@@ -336,11 +336,11 @@ class GatewayIntervals:
 
     def _measure_one(self, pod: str) -> _Sent:
         new, old = self._latest[pod], self._before.get(pod)
-        if old is None or any(map(RequestCounters.is_below, new, old)):
+        if old is None or any(map(RequestCounters.is_below, new, old, strict=True)):
             # A new or restarted gateway is in the interval from now on.
             old = self._before[pod] = new
             self._before_at[pod] = self._latest_at[pod]
-        sent, earlier = list(map(RequestCounters.since, new, old)), self._podless.get(pod)
+        sent, earlier = list(map(RequestCounters.since, new, old, strict=True)), self._podless.get(pod)
         side = self._new_podless[pod] = find_podless(sent, earlier)
         # In the interval in which one version loses its pods, the other can be silent by chance.
         if side == earlier == NO_POD:

@@ -8,7 +8,7 @@ import dataclasses
 import functools
 import math
 from collections.abc import Callable, Coroutine, Iterator
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from daemon.cluster.burst import AlertBurst
 from daemon.detection.followed import Followed
@@ -31,8 +31,6 @@ from daemon.detection.sampling.sampler import Order
 from daemon.model import protocols
 from daemon.model.canary import CanaryRef
 from daemon.util import errors
-
-Result = TypeVar("Result")
 
 NO_CANARY = CanaryRef("", "requests")
 """Stands for all canaries in the report of an error."""
@@ -173,7 +171,7 @@ class Scheduler:
                 if ref.namespace in changed:
                     self.plan(ref, turns.followed)
 
-    async def run_guest(self, read: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+    async def run_guest[Result](self, read: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
         """Runs reads of the protection check within the same share. They wait only while that is used up."""
         if self._budget.left <= 0:
             await asyncio.sleep(self._next_guest_at - _now())

@@ -280,7 +280,7 @@ def set_manifest_to_zero(manifest: str, planners: Mapping[str, ZeroPlanner]) -> 
             continue
         try:
             text = json.dumps(routes.apply_patch(document, operations), indent=2)
-        except (IndexError, KeyError, TypeError, ValueError):
+        except IndexError, KeyError, TypeError, ValueError:
             continue
         parts[index] = f"{_read_leading_comments(parts[index])}{text}\n"
         changed.append(f"{document.get('kind')} {lenient.at(document, 'metadata', 'name')}")

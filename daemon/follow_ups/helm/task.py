@@ -160,7 +160,7 @@ class HelmTask(Task):
                 raise errors.Conflict("the rollback has ended")
             try:
                 written = await self._write(record, release, value, step) or written
-            except (errors.AlreadyExists, errors.Conflict, errors.NotFound):
+            except errors.AlreadyExists, errors.Conflict, errors.NotFound:
                 continue  # another client has changed the release
         raise errors.Conflict(f"other clients changed {value} during each of {_MAX_READS} attempts")
 

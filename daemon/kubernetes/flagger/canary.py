@@ -258,7 +258,7 @@ def _read_skipped_analysis(annotations: Mapping[str, str]) -> SkippedAnalysis | 
         return None
     try:
         fields = mapping(json.loads(value))
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         fields = {}
     originals = fields.get("originals")
     if not isinstance(originals, dict):

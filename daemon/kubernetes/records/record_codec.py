@@ -13,7 +13,7 @@ import enum
 import functools
 import typing
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import cattrs
 from cattrs import gen
@@ -28,8 +28,6 @@ from daemon.model.pod_start import StartCause
 from daemon.model.verdict import CanaryVerdict
 from daemon.util.parsing import formats, json_reader, lenient
 from daemon.util.parsing.fields import as_number, as_text, read_enum
-
-T = TypeVar("T")
 
 _NAMES: Mapping[type, Mapping[str, str]] = {
     rollback.AlertRecord: {"generator_url": "generatorURL", "external_url": "externalURL"},
@@ -68,7 +66,7 @@ _MAX_ENTRIES = 2_000
 _converter = cattrs.Converter(detailed_validation=False)
 
 
-def read(kind: type[T], stored: object) -> T | None:
+def read[T](kind: type[T], stored: object) -> T | None:
     """None if the section is missing or unreadable."""
     return _converter.structure(stored, kind | None)  # type: ignore[arg-type]
 
@@ -172,7 +170,7 @@ def _build_optional_reader(kind: Any) -> Callable[[Any, Any], Any]:
 # -- single values
 
 
-def _require(value: T | None) -> T:
+def _require[T](value: T | None) -> T:
     if value is None:
         raise ValueError("unreadable")
     return value

@@ -92,7 +92,7 @@ def _read_entries(document: Mapping[str, Any], path: pathlib.Path) -> Iterator[t
                 if os.sep in entry.get("exec", {}).get("command", ""):
                     entry["exec"]["command"] = str(folder / entry["exec"]["command"])
                 yield (section, str(named.get("name"))), entry
-        except (AttributeError, TypeError):
+        except AttributeError, TypeError:
             raise configuration_error(f"{path}: {section}s: expected a list of name and {section}") from None
 
 

@@ -9,9 +9,7 @@ import asyncio
 import dataclasses
 import functools
 from collections.abc import Awaitable, Callable, Hashable
-from typing import Any, Generic, TypeVar
-
-Answer = TypeVar("Answer")
+from typing import Any
 
 MAX_SECONDS = 60.0
 """The API server itself ends a request after this time. An admission webhook has 30 seconds at most."""
@@ -31,7 +29,7 @@ class Write:
     body: Any
 
 
-class SlowWrites(Generic[Answer]):
+class SlowWrites[Answer]:
     """The overdue writes to one API server."""
 
     def __init__(self, timeout: float) -> None:
@@ -82,7 +80,7 @@ class SlowWrites(Generic[Answer]):
         is_recent = asyncio.get_running_loop().time() - since < _EXTENSION_SECONDS
         return self._timeout + seconds if is_recent else self._timeout
 
-    def _handle_end(self, write: Write, task: "asyncio.Task[Answer]") -> None:
+    def _handle_end(self, write: Write, task: asyncio.Task[Answer]) -> None:
         """An answer ends the overdue writes to the same object, so that none of them undoes a later write."""
         self._overdue.pop(task, None)
         if _is_answered(task):
@@ -91,5 +89,5 @@ class SlowWrites(Generic[Answer]):
                     other.cancel()
 
 
-def _is_answered(task: "asyncio.Task[Any]") -> bool:
+def _is_answered(task: asyncio.Task[Any]) -> bool:
     return task.done() and not task.cancelled() and task.exception() is None

@@ -61,13 +61,13 @@ class WriteQueue:
                         await self._idle.wait()
             yield
 
-    def _hold(self, place: "asyncio.Future[None]", steps: int) -> None:
+    def _hold(self, place: asyncio.Future[None], steps: int) -> None:
         if not steps:
             self._release(place)
         elif place in self._in_progress:
             place.get_loop().call_later(_HOLD_SECONDS / _HOLD_STEPS, self._hold, place, steps - 1)
 
-    def _release(self, place: "asyncio.Future[None]") -> None:
+    def _release(self, place: asyncio.Future[None]) -> None:
         self._in_progress.pop(place, None)
         self._admit()
 

@@ -207,7 +207,7 @@ def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
         return None
     try:
         fields = mapping(json.loads(value))
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         return None
     at = formats.parse_time(fields.get("at"))
     if at is None:

@@ -20,7 +20,7 @@ def is_muted(config: Mapping[str, Any], route: RouteMatch, now: datetime.datetim
     try:
         is_active = not route.active_intervals or _is_in_any(config, route.active_intervals, now)
         return not is_active or _is_in_any(config, route.mute_intervals, now)
-    except (LookupError, OSError, ValueError):
+    except LookupError, OSError, ValueError:
         return True
 
 

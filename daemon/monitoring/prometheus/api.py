@@ -124,5 +124,5 @@ def _read_error(answer: HttpResponse) -> str:
     try:
         document = json_reader.loads(answer.body)
         return f"{document['errorType']}: {document['error']}"[:_MAX_ERROR_LENGTH]
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         return f"HTTP {answer.status}"

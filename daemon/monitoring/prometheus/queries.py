@@ -5,7 +5,7 @@ import math
 import string
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import aiohttp
 
@@ -26,8 +26,6 @@ _MIN_STEP_SECONDS = 5.0
 _MAX_POINTS = 1000
 """Points of a range query."""
 _UNEXPECTED_FORM = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
-
-Result = TypeVar("Result")
 
 
 class PrometheusTrafficMetrics:
@@ -91,7 +89,7 @@ class PrometheusTrafficMetrics:
         """The ``data`` of a response. Raises ExternalError."""
         return await self._api.read("GET", path, parameters)
 
-    def _convert(self, convert: Callable[[Any], Result], data: Any) -> Result:
+    def _convert[Result](self, convert: Callable[[Any], Result], data: Any) -> Result:
         try:
             return convert(data)
         except _UNEXPECTED_FORM as error:

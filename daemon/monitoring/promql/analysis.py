@@ -236,22 +236,22 @@ class Labels:
     def has(self, name: str) -> bool:
         return name in self.names if self.is_exact else name in self.added or name not in self.names
 
-    def keep(self, names: Iterable[str]) -> "Labels":
+    def keep(self, names: Iterable[str]) -> Labels:
         return Labels(True, frozenset(name for name in names if self.has(name)))
 
-    def remove(self, names: Iterable[str]) -> "Labels":
+    def remove(self, names: Iterable[str]) -> Labels:
         removed = frozenset(names)
         if self.is_exact:
             return Labels(True, self.names - removed)
         return Labels(False, self.names | removed, self.added - removed)
 
-    def add(self, names: Iterable[str]) -> "Labels":
+    def add(self, names: Iterable[str]) -> Labels:
         added = frozenset(names)
         if self.is_exact:
             return Labels(True, self.names | added)
         return Labels(False, self.names - added, self.added | added)
 
-    def intersect(self, other: "Labels") -> "Labels":
+    def intersect(self, other: Labels) -> Labels:
         if self.is_exact:
             return other.keep(self.names)
         if other.is_exact:

@@ -64,7 +64,7 @@ class Text:
 @dataclasses.dataclass(frozen=True, slots=True)
 class Call:
     function: str
-    arguments: tuple["Expression", ...]
+    arguments: tuple[Expression, ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ class Aggregation:
     operator: str
     grouping: str
     labels: tuple[str, ...]
-    arguments: tuple["Expression", ...]
+    arguments: tuple[Expression, ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -83,8 +83,8 @@ class Binary:
     labels."""
 
     operator: str
-    left: "Expression"
-    right: "Expression"
+    left: Expression
+    right: Expression
     matching: str = ""
     labels: tuple[str, ...] = ()
     group: str = ""
@@ -93,7 +93,7 @@ class Binary:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Subquery:
-    expression: "Expression"
+    expression: Expression
     window: float
 
 

@@ -72,7 +72,7 @@ class Membership(NamedTuple):
     stem: str
 
     @classmethod
-    def build(cls, groups: Groups, stem: str) -> "Membership":
+    def build(cls, groups: Groups, stem: str) -> Membership:
         parts = [{**one, "name": one["name"].rpartition("-")[2]} for one in groups]
         return cls(narrow(json.dumps(parts, sort_keys=True), STEM), stem)
 

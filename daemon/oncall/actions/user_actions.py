@@ -6,7 +6,6 @@ Each function checks the cluster state that the caller has read, and raises Pull
 import dataclasses
 import datetime
 from collections.abc import Awaitable, Callable, Iterable
-from typing import TypeVar
 
 from daemon.cluster.correlation import versions
 from daemon.model import annotations
@@ -112,10 +111,8 @@ def require_analysis(status: CanaryStatus, revision: str | None) -> str:
 _MAX_ATTEMPTS = 6
 """A person waits for the command."""
 
-T = TypeVar("T")
 
-
-async def retry_conflicts(attempt: Callable[[], Awaitable[T]], kind: str) -> T:
+async def retry_conflicts[T](attempt: Callable[[], Awaitable[T]], kind: str) -> T:
     """Calls ``attempt`` again after a Conflict. It must read and check the object of this ``kind`` each time."""
     try:
         return await conflicts.retry(attempt, pause=0.05, attempts=_MAX_ATTEMPTS)

@@ -5,7 +5,7 @@ import datetime
 import math
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Hashable, Iterable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from daemon.cluster.store import Store
 from daemon.cluster.whole_records import ReadWhole
@@ -46,8 +46,6 @@ _CACHED_QUERIES = 128
 _AROUND_ZERO = 60.0
 _BEFORE_ALERT = 600.0
 """Seconds before an alert in which its cause is looked for."""
-
-Result = TypeVar("Result")
 
 
 class ChartService:
@@ -280,7 +278,7 @@ class ChartService:
             return None
         return await self._share((query, span), lambda: metrics.read_query(query, span))
 
-    async def _share(self, key: Hashable, read: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
+    async def _share[Result](self, key: Hashable, read: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
         """The result of an earlier call with this key, unless it failed."""
         query: asyncio.Task[Result] | None = self._queries.get(key)
         if query is None or (query.done() and (query.cancelled() or query.exception() is not None)):

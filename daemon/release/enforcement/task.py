@@ -188,7 +188,7 @@ class LimitTask(Task):
                 expected = dataclasses.replace(canary, resource_version="") if only_restricts else canary
                 try:
                     latest = await self._store.put_answer(self._canaries.annotate(expected, plan.annotations))
-                except (errors.Rejected, errors.RateLimited):
+                except errors.Rejected, errors.RateLimited:
                     # A Rollout asks no gate, so it must stop also without the annotation.
                     if plan.enforcement.changes_controller and plan.limit.blocker is not None:
                         await self._store.put_answer(self._canaries.restrain(canary, plan.enforcement))
@@ -234,7 +234,7 @@ async def _in_turn(first: Callable[[], Awaitable[None]], second: Callable[[], Aw
     """The second write follows also if the API server refuses the first."""
     try:
         await first()
-    except (errors.Rejected, errors.RateLimited):
+    except errors.Rejected, errors.RateLimited:
         await second()
         raise
     await second()

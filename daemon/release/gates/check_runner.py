@@ -45,7 +45,7 @@ class _Entry:
     pause: float = 0.0
     """Seconds for which the checked system asked to receive no more requests."""
     began: datetime.datetime | None = None
-    task: "asyncio.Task[None] | None" = None
+    task: asyncio.Task[None] | None = None
     missed: bool = False
     """A webhook was answered without the result of the current run."""
     late: bool = False

@@ -52,7 +52,7 @@ class _Recording:
             self.sampled_at = round(now)
 
     def dump(self, *, final: bool) -> str:
-        canary, stable = map(RequestCounters.since, self.last, self.first)
+        canary, stable = map(RequestCounters.since, self.last, self.first, strict=True)
         rows = self.earlier.rows if self.is_bake else comparison.build_rows(canary, stable, self.earlier.rows)
         return StoredComparison(self.record.attempt, rows, self.course, final or self.is_bake).dump()
 

@@ -39,11 +39,11 @@ class CheckFailures:
     definite: frozenset[str] = frozenset()
     """The checks whose first failure is enough."""
 
-    def at(self, revision: str, weight: float) -> "CheckFailures":
+    def at(self, revision: str, weight: float) -> CheckFailures:
         """These failures, or none if they belong to another revision or weight."""
         return self if (self.revision, self.weight) == (revision, weight) else CheckFailures(revision, weight)
 
-    def add(self, results: Iterable[CheckStatus]) -> "CheckFailures":
+    def add(self, results: Iterable[CheckStatus]) -> CheckFailures:
         counts, definite = dict(self.counts), set(self.definite)
         for check in results:
             if check.result is None or check.result.state is CheckState.UNDECIDED:

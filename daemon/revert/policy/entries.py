@@ -49,20 +49,20 @@ class Entry:
         """Whether a ReplicaSet has its template, so that a revert can write it."""
         return self.template.number > 0
 
-    def is_same(self, other: "Entry") -> bool:
+    def is_same(self, other: Entry) -> bool:
         return self.version.matches(other.version)
 
-    def has_spec_of(self, other: "Entry") -> bool:
+    def has_spec_of(self, other: Entry) -> bool:
         return self.version.has_spec_of(other.version)
 
-    def has_template_of(self, other: "Entry") -> bool:
+    def has_template_of(self, other: Entry) -> bool:
         return self.template == other.template
 
-    def equals(self, other: "Entry") -> bool:
+    def equals(self, other: Entry) -> bool:
         """The same version in the same pod template, so that not even a restart or a label differs."""
         return self.is_same(other) and self.has_template_of(other)
 
-    def has_checksums_of(self, other: "Entry") -> bool:
+    def has_checksums_of(self, other: Entry) -> bool:
         return have_same_checksums(self.template, other.template)
 
 

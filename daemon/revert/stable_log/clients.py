@@ -43,7 +43,7 @@ class KubernetesConfigClient:
                 config_map = ConfigMap(await self._client.get(CONFIG_MAPS, namespace, name))
         except errors.NotFound:
             return MISSING
-        except (errors.ExternalError, TimeoutError):
+        except errors.ExternalError, TimeoutError:
             return None
         return None if config_map.is_oversized else config_map
 

@@ -154,7 +154,7 @@ class ConfigurationTask(Task):
             name = _name_copy(record, digest)
             try:
                 await self._client.keep(record, name, update.contents[digest])
-            except (errors.Rejected, errors.AdmissionFailed):
+            except errors.Rejected, errors.AdmissionFailed:
                 update.history = replace(update.history, is_copy_refused=True)
                 await self._write(record, update, copies, leadership)
                 raise

@@ -4,8 +4,6 @@ Each version runs as a separate process (`python -m daemon.sandbox.demo.applicat
 it does not slow down the event loop of the demo. `PUT /sandbox/behaviour` changes the next responses.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import random

@@ -4,8 +4,6 @@ The exit code is 0 only if the counters of Envoy show that the canary received n
 that the stable version still received requests.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import importlib.util

@@ -4,8 +4,6 @@ The rate does not depend on the responses. Otherwise, a slow canary would receiv
 be hidden. Times are in seconds since the epoch.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter, deque
@@ -158,6 +156,6 @@ class Load:
                 version = response.headers.get(VERSION_HEADER, NO_VERSION)
                 await response.read()
                 status = response.status
-        except (aiohttp.ClientError, TimeoutError):
+        except aiohttp.ClientError, TimeoutError:
             pass  # recorded as a response with status 0
         self.tally.add(Response(sent_at, time.time(), version, status))

@@ -1,7 +1,5 @@
 """The objects of the demo: the Flagger canary `podinfo` in the namespace `shop`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from daemon.kubernetes.flagger.canary import build_webhooks

@@ -4,8 +4,6 @@ Envoy, Prometheus, Alertmanager, both versions of the application and the daemon
 the kubelet and Flagger are simulators.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -4,8 +4,6 @@ The sources are the responses that the load generator receives, the Rollback obj
 on this computer and use the same clock.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Sequence

@@ -4,8 +4,6 @@ The client of the daemon sends patches only. Flagger replaces complete objects, 
 of other clients.
 """
 
-from __future__ import annotations
-
 import json
 import ssl as tls
 from collections.abc import Mapping
@@ -115,7 +113,7 @@ class ApiClient:
 def _decoded(status: int, raw: bytes) -> Json:
     try:
         answer = msgspec.json.decode(raw)
-    except (ValueError, msgspec.DecodeError):
+    except ValueError, msgspec.DecodeError:
         answer = {}
     if not 200 <= status <= 299 or not isinstance(answer, dict):
         details = answer if isinstance(answer, dict) else {}

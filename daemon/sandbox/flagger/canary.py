@@ -1,7 +1,5 @@
 """Reads a Canary object with the defaults, limits, names and hashes of Flagger 1.44."""
 
-from __future__ import annotations
-
 import copy
 import functools
 import json

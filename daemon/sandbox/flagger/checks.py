@@ -4,8 +4,6 @@ At weight 0, Flagger calls only the pre-rollout webhooks. Therefore it also rest
 set to 0.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ After ``start``, it runs continuously, as Flagger in a cluster does. Alternative
 ``tick``. Then nothing else happens between the ticks.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

@@ -4,8 +4,6 @@ Two effects are important for Pullback: a Deployment with 0 replicas counts as r
 ends the tick before any webhook is called.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import uuid

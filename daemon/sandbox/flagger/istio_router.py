@@ -5,8 +5,6 @@ writes new ones at the end without a conflict. Second, if the object has another
 replaces it, and the weights become 100 and 0.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from dataclasses import dataclass

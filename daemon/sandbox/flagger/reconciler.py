@@ -4,8 +4,6 @@ The order is important. For example, Flagger calls no rollback webhook while pod
 the weights again after a slow webhook.
 """
 
-from __future__ import annotations
-
 from daemon.sandbox.flagger.api_client import HaltedError
 from daemon.sandbox.flagger.canary import (
     ACTIVE_PHASES,

@@ -1,7 +1,5 @@
 """Writes the status of a Canary. After a conflict, it reads the object again and retries."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 from collections.abc import Callable

@@ -4,8 +4,6 @@ The simulator adds the lines itself, because the order of events from two watche
 shows the response of the API server. A write without a change adds no line.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The changes that a tick makes: increase the weight, promote, fail and roll back."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 Only the status codes 200, 201 and 202 mean success. Redirects are followed, and retries delay the tick.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Runs the embedded Kubernetes API server as a separate process."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import signal

@@ -6,8 +6,6 @@ POST /sandbox/watches {"action": "cut|freeze|thaw", "resource": ..., "include_ne
 POST /sandbox/compact
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict
 from typing import Any

@@ -1,7 +1,5 @@
 """Reads request bodies, validates metadata, and sets the defaults of built-in kinds."""
 
-from __future__ import annotations
-
 import base64
 import datetime as dt
 import random
@@ -149,7 +147,7 @@ def _same_time(left: str, right: str) -> bool:
     """Compare two times. Clients write the time zone as Z or as +00:00."""
     try:
         return dt.datetime.fromisoformat(left) == dt.datetime.fromisoformat(right)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
 
 

@@ -4,8 +4,6 @@ Two parts of RBAC are missing: aggregated ClusterRoles, and the protection again
 administrators may have permission to write roles and bindings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Validates CustomResourceDefinitions and adds their resources to the catalog."""
 
-from __future__ import annotations
-
 import json
 import logging
 from typing import Any

@@ -1,7 +1,5 @@
 """Discovery documents: versions, groups and resources of the server."""
 
-from __future__ import annotations
-
 from daemon.sandbox.kubernetes_api import openapi
 from daemon.sandbox.kubernetes_api.authorization import REVIEWS
 from daemon.sandbox.kubernetes_api.errors import JsonObject, UnknownPathError

@@ -1,7 +1,5 @@
 """Errors that the server returns as `Status` objects, with the messages of the real server."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Faults that a test injects into the API server, and the log of its requests."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ All lists are atomic. This is correct for the spec of every route kind. Server-s
 have keys, is not supported.
 """
 
-from __future__ import annotations
-
 import copy
 import datetime as dt
 from collections.abc import Iterator

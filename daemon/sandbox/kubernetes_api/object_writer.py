@@ -1,7 +1,5 @@
 """Creates, updates, patches and deletes objects. No operation awaits, so that each one is atomic."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ They check whether the server validates unknown fields (``fieldValidation``). Th
 custom resources only, because this server has no schemas of built-in kinds.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 

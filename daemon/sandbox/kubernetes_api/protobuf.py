@@ -4,8 +4,6 @@ Typed Go clients, such as Helm, send this format. A field that is not in the tab
 always JSON, which these clients accept, too.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Handles one HTTP request: authentication, authorization, faults, and the operation on the storage."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

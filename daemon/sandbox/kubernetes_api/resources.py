@@ -1,7 +1,5 @@
 """The catalog of resources: built-in kinds, and the kinds of CustomResourceDefinitions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Bodies of get and list responses: objects, pages of lists, and the Tables that `kubectl get` prints."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import datetime as dt

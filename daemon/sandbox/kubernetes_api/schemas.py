@@ -1,7 +1,5 @@
 """Structural schemas of custom resources: removes unknown fields, sets defaults, and validates."""
 
-from __future__ import annotations
-
 import copy
 import datetime as dt
 import json

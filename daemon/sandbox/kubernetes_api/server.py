@@ -1,7 +1,5 @@
 """Starts and stops the embedded Kubernetes API server, and gives tests direct access to its objects."""
 
-from __future__ import annotations
-
 import functools
 import json
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Stores objects with one common resourceVersion, and a limited history of changes for watches."""
 
-from __future__ import annotations
-
 from collections import OrderedDict, deque
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The subresources `log` (of pods) and `scale` (of Deployments and ReplicaSets). Tests set the logs of containers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Parses method and path of a request into resource, namespace, name and verb."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from daemon.sandbox.kubernetes_api.errors import UnknownPathError, method_not_allowed

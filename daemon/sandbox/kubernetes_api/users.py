@@ -1,7 +1,5 @@
 """Authentication: users and groups by bearer token."""
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

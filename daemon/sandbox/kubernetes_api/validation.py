@@ -1,7 +1,5 @@
 """Validates built-in kinds: required, invalid and immutable fields, with the messages of the real server."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 

@@ -1,7 +1,5 @@
 """Serves a watch: a stream of events that ends at its timeout, on a fault, or when the client is too slow."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections import deque

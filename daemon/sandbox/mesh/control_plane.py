@@ -4,8 +4,6 @@ It watches VirtualServices, HTTPRoutes or both, and updates Envoy after each cha
 records when Envoy began to use it. After an update, it writes the status of HTTPRoutes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Collection, Mapping, Sequence

@@ -5,8 +5,6 @@ an update, it keeps the old routes and returns no error. Therefore, `swap` reads
 that the update has succeeded or failed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -7,8 +7,6 @@ namespace is allowed. The module raises an UnsupportedRouteError for rules that 
 fields that do not move traffic between backends.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

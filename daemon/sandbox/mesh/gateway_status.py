@@ -3,8 +3,6 @@
 It writes a condition only after Envoy has confirmed the routes, and only if the condition changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime

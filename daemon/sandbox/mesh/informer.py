@@ -1,7 +1,5 @@
 """Keeps all objects of one kind up to date by list and watch. After an error, it lists the objects again."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
@@ -75,7 +73,7 @@ class Informer:
         await asyncio.sleep(REWATCH_SECONDS)  # limits the rate if the server ends every watch immediately
         return version
 
-    async def _events(self, version: str) -> AsyncGenerator[tuple[str, Mapping[str, Any]], None]:
+    async def _events(self, version: str) -> AsyncGenerator[tuple[str, Mapping[str, Any]]]:
         query = {
             "watch": "true",
             "resourceVersion": version,

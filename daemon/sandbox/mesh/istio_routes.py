@@ -5,8 +5,6 @@ delegates and mirrors. It raises a TranslationError for rules that it cannot tra
 do not move traffic between backends, such as retries, headers, CORS and faults.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any

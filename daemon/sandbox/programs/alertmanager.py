@@ -3,8 +3,6 @@
 Only the address of the webhook and the path of its token differ from the original file.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping
 from dataclasses import dataclass

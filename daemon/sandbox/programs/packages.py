@@ -5,8 +5,6 @@ and dpkg unpacks them into a cache directory. This needs no root, runs no mainta
 the package lists are missing or outdated, apt uses its own state directory in the cache.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

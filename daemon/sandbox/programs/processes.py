@@ -4,8 +4,6 @@ No child process may outlive its parent, also after Ctrl-C, a failed assertion o
 in its own process group, and the kernel kills it when the parent dies. Only its own process ID is used to stop it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import collections

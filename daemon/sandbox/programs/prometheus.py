@@ -5,8 +5,6 @@ durations change: the demo scrapes more often than every 15 seconds, and all ran
 intervals are shortened by the same factor.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -213,7 +213,7 @@ def runs_in_pod() -> bool:
 async def _read_user(client: KubernetesClient) -> str:
     try:
         return await client.whoami() or "an unknown user"
-    except (errors.NotFound, errors.Rejected):
+    except errors.NotFound, errors.Rejected:
         return "an unknown user"
 
 

@@ -53,7 +53,7 @@ class Document:
     def annotations(self) -> Mapping[str, Any]:
         return mapping(self._metadata.get("annotations"))
 
-    def with_namespace(self, namespace: str) -> "Document":
+    def with_namespace(self, namespace: str) -> Document:
         """The same document. A Kubernetes object without a namespace gets this one."""
         if not self.name or self.namespace:
             return self

@@ -49,7 +49,7 @@ def _read_embedded(document: Document) -> Iterator[Document]:
 def _read_file(source: str, text: str, *, is_encoded: bool) -> list[Document]:
     try:
         found = documents.parse_yaml(source, base64.b64decode(text).decode() if is_encoded else text)
-    except (errors.ConfigurationError, ValueError):
+    except errors.ConfigurationError, ValueError:
         return []  # the object is then listed as not checked
     return [one for one in found if _SECTIONS & mapping(one.data).keys()]
 

@@ -70,7 +70,7 @@ class Answer:
         """Empty if the body is not a JSON object."""
         try:
             found = json.loads(self.text)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return {}
         return dict(lenient.mapping(found))
 

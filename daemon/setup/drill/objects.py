@@ -193,7 +193,7 @@ class TestCanary:
     async def _is_served(self, resource: Resource) -> bool:
         try:
             await self._client.list(resource, self._namespace, limit=1)
-        except (errors.NotFound, errors.Rejected):  # the API server also refuses a kind that it does not have
+        except errors.NotFound, errors.Rejected:  # the API server also refuses a kind that it does not have
             return False
         return True
 
@@ -211,7 +211,7 @@ class TestCanary:
         for one in found:
             try:
                 await self._client.delete(USER, one.resource, self._namespace, one.name, uid=one.uid)
-            except (errors.NotFound, errors.Conflict):
+            except errors.NotFound, errors.Conflict:
                 continue  # already deleted, or replaced by another object
             except errors.ExternalError as error:
                 problems.append(f"{one}: {error}")

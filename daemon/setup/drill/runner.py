@@ -116,7 +116,7 @@ class AlertSender:
         for url in self._urls:
             try:
                 return _describe_alert(json.loads(await self._request("GET", url, params=query))[0])
-            except (errors.ExternalError, ValueError, KeyError, TypeError, IndexError):
+            except errors.ExternalError, ValueError, KeyError, TypeError, IndexError:
                 continue
         return ""
 

@@ -34,7 +34,7 @@ class Additions:
     objects: Sequence[tuple[Resource, Mapping[str, Any]]]
 
     @classmethod
-    async def read(cls, client: KubernetesClient, daemon: str, required: Sequence[Resource] = ()) -> "Additions":
+    async def read(cls, client: KubernetesClient, daemon: str, required: Sequence[Resource] = ()) -> Additions:
         """Without the kinds that the user may not list. Raises Rejected if such a kind is ``required``."""
         objects, labels = [], f"{ADDED_FOR}={daemon.partition('/')[0]}"
         for resource in (PROMETHEUS_RULES, POD_MONITORS, SERVICE_MONITORS, NETWORK_POLICIES):

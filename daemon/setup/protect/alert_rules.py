@@ -119,7 +119,7 @@ class RulePlanner:
                 if not await self.operator.select_monitored(jobs):
                     planned += await self._plan_gateway_monitor(gateway)
                 counted += [series] if series not in counted else []
-            except (errors.NotFound, MissingError):
+            except errors.NotFound, MissingError:
                 self.subject.warnings.append(
                     f"for alerts about {gateway}, let Prometheus scrape its port {gateway.entry.port}"
                 )
@@ -247,5 +247,5 @@ async def plan_own_metrics(operator: Operator, prometheus: Endpoint) -> list[Cha
         }
         metadata = {"name": f"{installation.name}-protect"}
         return await operator.plan_monitor(SERVICE_MONITORS, metadata, monitor, "let Prometheus scrape Pullback")
-    except (errors.NotFound, MissingError):
+    except errors.NotFound, MissingError:
         return []

@@ -120,19 +120,19 @@ class Endpoint:
         self._target = self.url
         """The address for this computer."""
 
-    def reached_at(self, url: yarl.URL, proxy: str = "") -> "Endpoint":
+    def reached_at(self, url: yarl.URL, proxy: str = "") -> Endpoint:
         """The same program, called in another way."""
         other = copy.copy(self)
         other._target, other._proxy = url, proxy  # noqa: SLF001
         return other
 
-    def within(self, cluster_labels: Mapping[str, str]) -> "Endpoint":
+    def within(self, cluster_labels: Mapping[str, str]) -> Endpoint:
         """The same program, whose queries leave out other clusters."""
         other = copy.copy(self)
         other.cluster_labels = cluster_labels
         return other
 
-    def of_pod(self, namespace: str, name: str, url: yarl.URL) -> "Endpoint":
+    def of_pod(self, namespace: str, name: str, url: yarl.URL) -> Endpoint:
         """Port and path of ``url`` on a pod. It gets no credentials."""
         pod = PodPort(namespace, name, url.port or 0)
         other = self.reached_at(
@@ -141,7 +141,7 @@ class Endpoint:
         other.access = ANONYMOUS
         return other
 
-    async def find_replicas(self, client: KubernetesClient) -> list["Endpoint"]:
+    async def find_replicas(self, client: KubernetesClient) -> list[Endpoint]:
         """Each pod of a Service, because replicas of Alertmanager do not share alerts."""
         url = self.url
         pods = await find_pods_at(client, url) if self.namespace and url.scheme == "http" else []

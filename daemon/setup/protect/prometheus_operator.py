@@ -29,7 +29,7 @@ class Operator:
     spec: Mapping[str, Any]
 
     @classmethod
-    async def find(cls, installation: Installation, namespace: str) -> "Operator":
+    async def find(cls, installation: Installation, namespace: str) -> Operator:
         """``namespace`` is that of the queried Service, or empty. Raises ExternalError."""
         for scope in dict.fromkeys((namespace or None, None)):
             found = await changes.find_all(installation.client, PROMETHEUSES, scope)

@@ -98,7 +98,7 @@ def plan_next_weight(route: Route, backends: CanaryBackends, percent: float, kep
     return plan_splits(route, [(split, _split_exactly(route.rules[split.index], split, percent)) for split in splits])
 
 
-def _split_exactly(rule: Rule, split: "Split", percent: float) -> list[int]:
+def _split_exactly(rule: Rule, split: Split, percent: float) -> list[int]:
     """With the sum 105, the canary would get 24.76% for 25%, and never reach that stage. The sum then becomes 100."""
     with_same_sum = split_weights(split.weights, split.roles, percent)
     if Role.OTHER in split.roles or not all(entry.writable for entry in rule.backends):

@@ -108,7 +108,7 @@ def undo_rollback(route: Route, originals: Iterable[OriginalValue]) -> Route | N
         return None
     try:
         return preview(route, patch.operations)
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         return None
 
 

@@ -36,7 +36,7 @@ class ClusterClock:
         """``date`` is the header of an answer that has just arrived. ``sent_at`` is the local time of its request."""
         try:
             stated = email.utils.parsedate_to_datetime(date).replace(tzinfo=datetime.UTC)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return
         if not _EARLIEST_YEAR <= stated.year < _LATEST_YEAR:
             return

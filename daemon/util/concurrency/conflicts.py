@@ -2,23 +2,20 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from daemon.util import errors
-
-_Result = TypeVar("_Result")
 
 _MAX_PAUSE_SECONDS = 0.4
 
 
-async def retry(
-    attempt: Callable[[], Awaitable[_Result]],
+async def retry[Result](
+    attempt: Callable[[], Awaitable[Result]],
     *,
     refresh: Callable[[], Awaitable[object]] | None = None,
     pause: float = 0.0,
     attempts: int = 8,
     after: type[errors.ExternalError] = errors.Conflict,
-) -> _Result:
+) -> Result:
     """Calls ``attempt`` again after a Conflict, or the error that ``after`` names. Raises that of the last attempt.
 
     ``attempt`` must start from the current object each time: it reads the object, or ``refresh`` does in between.

@@ -7,11 +7,9 @@ import itertools
 import operator
 from collections import OrderedDict
 from collections.abc import AsyncIterator, Callable, Hashable, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
-Item = TypeVar("Item")
-Key = TypeVar("Key", bound=Hashable)
-Update = Callable[[Key], Iterator[object] | None]
+type Update[Key: Hashable] = Callable[[Key], Iterator[object] | None]
 """A long update is a generator. Other changes can happen at each ``yield``."""
 
 END_SLICE = object()
@@ -37,7 +35,7 @@ class TimeSlices:
             self._end = self._loop.time() + _SLICE_SECONDS
 
 
-async def iterate_in_slices(items: Iterable[Item]) -> AsyncIterator[Item]:
+async def iterate_in_slices[Item](items: Iterable[Item]) -> AsyncIterator[Item]:
     """Iterates over a copy of the items. Other tasks run after each time slice."""
     slices = TimeSlices()
     for item in tuple(items):
@@ -119,7 +117,9 @@ class UpdateQueue:
         finally:
             self._run(namespace, startable, _IMMEDIATE_SECONDS)
 
-    def add(self, update: Update[Key], keys: Iterable[Key], priority: UpdatePriority = UpdatePriority.INDEX) -> None:
+    def add[Key: Hashable](
+        self, update: Update[Key], keys: Iterable[Key], priority: UpdatePriority = UpdatePriority.INDEX
+    ) -> None:
         """Requests ``update(key)`` for each key. Call this only inside ``change`` or from an update."""
         if self._current is None:
             raise RuntimeError("an update was added outside of UpdateQueue.change")

@@ -55,7 +55,7 @@ def retry_after(headers: Mapping[str, str], now: datetime.datetime) -> float:
         time = email.utils.parsedate_to_datetime(value)
         time = time if time.tzinfo else time.replace(tzinfo=datetime.UTC)
         return _limit_pause((time - now).total_seconds())
-    except (OverflowError, ValueError):
+    except OverflowError, ValueError:
         return DEFAULT_RETRY_SECONDS
 
 

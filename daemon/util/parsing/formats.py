@@ -26,7 +26,7 @@ def parse_time(text: object) -> datetime.datetime | None:
             return None
         time = time.replace(tzinfo=datetime.UTC) if time.tzinfo is None else time.astimezone(datetime.UTC)
         return min(time, _MAX_PARSED_TIME)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

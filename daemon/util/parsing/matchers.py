@@ -32,12 +32,12 @@ class Matcher:
     pattern: Pattern | None = None
 
     @classmethod
-    def build(cls, label: str, operator: str, value: str, *, is_foreign: bool = False) -> "Matcher":
+    def build(cls, label: str, operator: str, value: str, *, is_foreign: bool = False) -> Matcher:
         """Raises ValueError for an invalid regular expression."""
         return cls(label, operator, value, Pattern(value, is_foreign=is_foreign) if operator in {"=~", "!~"} else None)
 
     @classmethod
-    def parse(cls, text: str) -> "Matcher":
+    def parse(cls, text: str) -> Matcher:
         """Parses ``severity="critical"``. Raises ValueError with the reason and the expected form."""
         return _parse_one(_with_double_quotes(text))
 

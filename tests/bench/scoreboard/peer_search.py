@@ -119,7 +119,11 @@ def search(seeds, most_aborts):
     releases = [*passing, *faulty]
     for_errors, for_latency = keep_tolerant(list_error_queries(releases)), keep_tolerant(list_latency_queries(releases))
     results = (
-        (count_harmed(list(map(min, by_errors, by_latency))), len(wrong | slow), error_fields | latency_fields)
+        (
+            count_harmed(list(map(min, by_errors, by_latency, strict=True))),
+            len(wrong | slow),
+            error_fields | latency_fields,
+        )
         for (wrong, by_errors), error_fields in for_errors.items()
         for (slow, by_latency), latency_fields in for_latency.items()
         if len(wrong | slow) <= most_aborts

@@ -1,7 +1,5 @@
 """``pullback approve``: its output, its confirmation, and the approvals of several people."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import json

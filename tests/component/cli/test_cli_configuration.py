@@ -1,7 +1,5 @@
 """The settings that commands use: those of the daemon in the cluster, unless ``--config`` names a file."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """``pullback hooks``: its output, and where it reads the secret."""
 
-from __future__ import annotations
-
 import base64
 import json
 from pathlib import Path

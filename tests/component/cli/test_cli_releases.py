@@ -1,7 +1,5 @@
 """``pullback status`` and ``timeline``, with and without a daemon."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

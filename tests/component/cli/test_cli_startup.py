@@ -1,7 +1,5 @@
 """Arguments that the kubeconfig completes, shell completion, the kubectl plugin, and the imports at start-up."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``pullback status`` with ``--watch``, progress of waiting commands, and completion of names."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import datetime

@@ -1,7 +1,5 @@
 """`pullback dashboard`: who can open it, and its actions with the rights of its user."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 A new command must be in ``SAMPLES``, or in ``TESTED_ELSEWHERE`` with the test that runs it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import AsyncIterator

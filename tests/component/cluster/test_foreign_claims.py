@@ -4,8 +4,6 @@ Each test is one attack. The objects of the attacker exist before the daemon sta
 them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from typing import Any

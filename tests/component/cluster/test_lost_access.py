@@ -3,8 +3,6 @@
 The ClusterRole `admin` allows both. Other namespaces must not notice it.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.builders import objects as builders

@@ -1,7 +1,5 @@
 """Objects that a user of one namespace can create, and that must not affect the daemon or other namespaces."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import json

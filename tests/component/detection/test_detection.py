@@ -1,7 +1,5 @@
 """The daemon reads the pods of a canary and of stable, and finds a canary that fails more requests."""
 
-from __future__ import annotations
-
 import contextlib
 import datetime
 import json

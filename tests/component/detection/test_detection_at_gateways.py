@@ -1,7 +1,5 @@
 """Gateways count requests that reach no pod. The daemon reads them in the namespace that the administrator names."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Users of one namespace decide what their pods answer when the daemon reads their metrics."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import gzip

@@ -1,7 +1,5 @@
 """Informers: missing kinds, older API versions, and a limited set of namespaces."""
 
-from __future__ import annotations
-
 import copy
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The Prometheus queries for the proof."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 import re

@@ -1,7 +1,5 @@
 """``pullback revert`` after a promotion, with Flagger, Argo Rollouts and plain Deployments."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import json

@@ -1,7 +1,5 @@
 """The daemon and the Flagger simulator write different weights to the routes."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import json

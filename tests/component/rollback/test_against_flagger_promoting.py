@@ -1,7 +1,5 @@
 """The daemon and the Flagger simulator at the end of an analysis. Rollbacks are possible only before the promotion."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The daemon and the Flagger simulator after a restart of the daemon (invariant 5)."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 from pathlib import Path

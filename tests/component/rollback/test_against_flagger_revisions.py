@@ -3,8 +3,6 @@
 A rollback applies to one revision only (invariant 4).
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

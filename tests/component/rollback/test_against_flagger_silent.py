@@ -1,7 +1,5 @@
 """The daemon while Flagger does not call its webhooks: crash loops, suspended canaries, and a stopped daemon."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.support.cluster.api import Cluster

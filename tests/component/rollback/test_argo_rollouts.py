@@ -1,7 +1,5 @@
 """Rollbacks of Argo Rollouts: abort, and weight 0 until the phase is Degraded."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Flagger fails a canary by its own criteria. The tasks after it are the same as after other rollbacks."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any

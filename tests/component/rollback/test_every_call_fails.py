@@ -3,8 +3,6 @@
 The test first records the calls of a successful rollback. Therefore, it also covers calls that are added later.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator

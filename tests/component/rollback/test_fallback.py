@@ -1,7 +1,5 @@
 """The API server rejects writes to the route. The tests cover the fallback, its notices, and the restoration."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """After a rollback, the next server-side apply of Helm 4 must have no conflict with fields of Pullback."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import aiohttp

@@ -3,8 +3,6 @@
 The canary `bait` belongs to the attacker. One route in the namespace of the gateway serves both shop and `bait`.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

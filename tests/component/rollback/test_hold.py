@@ -1,7 +1,5 @@
 """The daemon holds a canary at zero: it corrects each increase, counts it, and reports its writer."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import json

@@ -1,7 +1,5 @@
 """SIGKILL of the leader between two related writes. The next leader completes or reverts them."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass

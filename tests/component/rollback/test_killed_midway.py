@@ -4,8 +4,6 @@ A process that has already imported all modules forks the daemons, so that each 
 PULLBACK_KILLS sets their number (the nightly test: at least 200).
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import os

@@ -1,7 +1,5 @@
 """``pullback release`` ends a rollback and restores the routes. Other commands for canaries without a controller."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from pathlib import Path

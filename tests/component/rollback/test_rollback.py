@@ -1,7 +1,5 @@
 """An alert sets a canary to 0%, and the daemon proves the rollback."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.support.builders import objects as builders

@@ -1,7 +1,5 @@
 """Whole releases in virtual time: the seed determines the delay of each message, so each seed has another order."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any

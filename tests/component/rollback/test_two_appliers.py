@@ -4,8 +4,6 @@ A chart applies the route without its weights, and a pipeline applies only the w
 Pullback's write takes the only field of the pipeline, so the API server drops that manager. One applier is left.
 """
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Rollbacks of releases on Istio without a controller. Users or pipelines change their weights."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

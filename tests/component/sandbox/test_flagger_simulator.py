@@ -1,7 +1,5 @@
 """Compares the Flagger simulator with recordings of the real Flagger, line by line."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import re

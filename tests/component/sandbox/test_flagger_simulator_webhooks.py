@@ -1,7 +1,5 @@
 """The webhook calls of the Flagger simulator: their requests, and the interpretation of responses."""
 
-from __future__ import annotations
-
 import base64
 import itertools
 import json

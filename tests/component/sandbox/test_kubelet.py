@@ -1,7 +1,5 @@
 """The simulated kubelet writes the same Deployment status as the Deployment controller."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from daemon.sandbox.flagger.api_client import deployment_path

@@ -1,7 +1,5 @@
 """Objects in the embedded Kubernetes API. The fixture `cluster` also runs these tests with a real kube-apiserver."""
 
-from __future__ import annotations
-
 import copy
 import re
 import uuid

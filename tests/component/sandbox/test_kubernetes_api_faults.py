@@ -1,7 +1,5 @@
 """Features of the embedded API only: faults, the request log, and direct access to objects."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal

@@ -1,7 +1,5 @@
 """Jobs in the embedded API and in a real kube-apiserver."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import aiohttp

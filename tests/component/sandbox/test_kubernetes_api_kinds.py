@@ -1,7 +1,5 @@
 """Built-in and custom kinds, and discovery, in the embedded API and in a real kube-apiserver."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime as dt
 import json

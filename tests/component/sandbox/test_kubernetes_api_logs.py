@@ -3,8 +3,6 @@
 Logs need a kubelet, so these tests do not run with a real kube-apiserver.
 """
 
-from __future__ import annotations
-
 import io
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """OpenAPI documents for kubectl and Helm, in the embedded API and in a real kube-apiserver."""
 
-from __future__ import annotations
-
 import json
 
 import aiohttp

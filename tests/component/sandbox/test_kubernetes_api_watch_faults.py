@@ -1,7 +1,5 @@
 """Faults of watches in the embedded API: closed, frozen, slow and expired watches."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 

@@ -1,7 +1,5 @@
 """Watches in the embedded API and in a real kube-apiserver."""
 
-from __future__ import annotations
-
 import json
 import time
 import uuid

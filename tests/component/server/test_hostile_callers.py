@@ -1,7 +1,5 @@
 """Clients that block connections, or send webhooks for other namespaces."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import gzip

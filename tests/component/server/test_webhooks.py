@@ -1,7 +1,5 @@
 """Responses to valid and invalid webhooks of Alertmanager and Flagger. The status is never 500."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

@@ -1,7 +1,5 @@
 """Builds backends and route objects for tests."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The permissions that the chart must grant."""
 
-from __future__ import annotations
-
 from daemon.traffic.routing.kinds import ROUTE_KINDS
 
 READ = {"get", "list", "watch"}

@@ -1,7 +1,5 @@
 """Sets of chart values for the tests of all manifests."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.chart.rendering import MATRIX

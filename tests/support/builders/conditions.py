@@ -1,7 +1,5 @@
 """Adds conditions to records."""
 
-from __future__ import annotations
-
 import dataclasses
 
 from daemon.model.rollback import Condition, ConditionType, Rollback, RollbackPhase

@@ -1,7 +1,5 @@
 """The shipped configuration of Alertmanager, and changed copies of it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

@@ -1,7 +1,5 @@
 """Flagger canaries as documents for the examinations."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

@@ -1,7 +1,5 @@
 """Route objects as documents for the examinations."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

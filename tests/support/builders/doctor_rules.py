@@ -1,7 +1,5 @@
 """Alert rules as documents for the examinations."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import yaml

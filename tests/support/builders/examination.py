@@ -1,7 +1,5 @@
 """Runs the examinations on documents that a test gives as text."""
 
-from __future__ import annotations
-
 import textwrap
 from pathlib import Path
 from typing import Any

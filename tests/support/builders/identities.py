@@ -1,7 +1,5 @@
 """Builds canary identities and their index."""
 
-from __future__ import annotations
-
 from hypothesis import strategies as st
 
 from daemon.cluster.correlation.canary_identity import CanaryIdentity

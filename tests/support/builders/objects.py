@@ -1,7 +1,5 @@
 """Builds Kubernetes objects and webhook bodies for tests."""
 
-from __future__ import annotations
-
 import datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Builds valid revisions, approvals and gate snapshots. A test only sets the fields that it needs."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 from typing import Any

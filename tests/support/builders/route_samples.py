@@ -4,8 +4,6 @@ In each object, requests reach the canary by weight, by an opt-in rule and by a 
 object can combine them if the API server accepts it, even if the data plane uses only one of them.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Random snapshots of a canary."""
 
-from __future__ import annotations
-
 from hypothesis import strategies as st
 
 from daemon.model.canary import CanaryPhase

@@ -1,7 +1,5 @@
 """Builds releases without a controller, and routes and records for any namespace."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -3,8 +3,6 @@
 Tests with the fixture `cluster` run with both. Tests that inject faults use the fixture `emulator`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import ssl

@@ -3,8 +3,6 @@
 The flags are the same as those of envtest in controller-runtime, with a token file instead of client certificates.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 import ssl

@@ -1,7 +1,5 @@
 """Creates a Rollout with its routes, and simulates the reaction of Argo Rollouts to an abort."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import functools

@@ -1,7 +1,5 @@
 """Creates and reads the objects of a canary over HTTP, without code of the daemon."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

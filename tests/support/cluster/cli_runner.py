@@ -1,7 +1,5 @@
 """Runs the command ``pullback``, and returns its exit code and its output."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

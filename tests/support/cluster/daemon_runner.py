@@ -1,7 +1,5 @@
 """Runs the daemon in the test process, with real HTTP on a free port."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import io

@@ -1,7 +1,5 @@
 """Runs the daemon together with the Flagger simulator."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence

@@ -1,7 +1,5 @@
 """A cluster with two people: ann can do everything, and eve can only read."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import dataclass

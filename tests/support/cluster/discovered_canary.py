@@ -1,7 +1,5 @@
 """Creates a release without a controller: Deployments, a DestinationRule with two subsets, and routes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.support.builders.objects import Json, deployment, pullback_annotations

@@ -1,7 +1,5 @@
 """Applies the objects of tests/data/release with server-side apply, as Helm 4 does, and evaluates their routes."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Collection, Mapping
 from pathlib import Path

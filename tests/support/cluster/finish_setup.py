@@ -1,7 +1,5 @@
 """A simulated kubelet, and readers for a release that ends."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 

@@ -1,7 +1,5 @@
 """Reads the recordings of the real Flagger in tests/data/flagger, and builds their initial objects."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

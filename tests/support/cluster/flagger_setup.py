@@ -4,8 +4,6 @@ A recording (tests/data/flagger/*.txt, see the README there) contains actions an
 actions and returns the results in the same format, so that a test can compare them line by line.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable

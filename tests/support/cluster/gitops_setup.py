@@ -4,8 +4,6 @@ The tools differ in labels, inventory and suspension. The simulation sends merge
 same as after a server-side apply, because lists of a VirtualService are atomic.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import datetime

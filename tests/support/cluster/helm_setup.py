@@ -1,7 +1,5 @@
 """Creates a release whose canary weight is a Helm value, and runs Helm commands."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import gzip

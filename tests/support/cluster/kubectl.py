@@ -1,7 +1,5 @@
 """Runs shell commands with a real kubectl and a test cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from pathlib import Path

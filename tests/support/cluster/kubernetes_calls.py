@@ -1,7 +1,5 @@
 """Manifests and HTTP requests for the tests of the embedded Kubernetes API."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Arguments: kubeconfig, namespace, lease, identity, file, and in seconds: duration, renew_deadline, retry_period.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import pathlib

@@ -1,7 +1,5 @@
 """A store that a test fills with Kubernetes objects, in the same way as the informers do."""
 
-from __future__ import annotations
-
 import itertools
 from types import SimpleNamespace
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Reaches the API server through a TCP proxy."""
 
-from __future__ import annotations
-
 import dataclasses
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Runs a replica of the daemon as its own process."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import multiprocessing

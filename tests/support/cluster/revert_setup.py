@@ -1,7 +1,5 @@
 """Promotes a release with the Flagger simulator, so that a test can revert it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator

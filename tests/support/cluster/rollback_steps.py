@@ -1,7 +1,5 @@
 """Starts a rollback, lets the controller accept it, and waits for its end."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.support.builders import objects as builders

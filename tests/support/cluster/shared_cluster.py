@@ -4,8 +4,6 @@ The daemon has only the identity and the permissions from the chart. The fixture
 real one.
 """
 
-from __future__ import annotations
-
 import contextlib
 import uuid
 from collections.abc import AsyncIterator

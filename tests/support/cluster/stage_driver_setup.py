@@ -1,7 +1,5 @@
 """Creates a canary that the stage driver raises."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.support.cluster import discovered_canary

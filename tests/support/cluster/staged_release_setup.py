@@ -1,7 +1,5 @@
 """Runs a staged release within seconds, with the Flagger simulator, and servers for the checks."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import dataclasses

@@ -1,7 +1,5 @@
 """Parses the Markdown pages of the repository: headings, links, code blocks, paths and ``pullback`` commands."""
 
-from __future__ import annotations
-
 import argparse
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Writes the files that are generated from the code (``make generate``). A test fails if one of them is outdated."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from pathlib import Path

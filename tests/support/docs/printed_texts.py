@@ -1,7 +1,5 @@
 """Finds the texts that can contain a printed command."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from pathlib import Path

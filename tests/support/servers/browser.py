@@ -1,7 +1,5 @@
 """Chromium for the tests of the dashboard: from PATH, else unpacked from Debian packages into the cache."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """A self-signed TLS certificate for servers in tests."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

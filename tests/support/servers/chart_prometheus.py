@@ -1,7 +1,5 @@
 """A Prometheus that records the queries of the charts."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

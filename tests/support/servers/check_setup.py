@@ -1,7 +1,5 @@
 """Runs single checks, and starts HTTP servers for them."""
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import datetime

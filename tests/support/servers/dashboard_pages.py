@@ -1,7 +1,5 @@
 """What the tests of the dashboard in a browser share: its fixtures, and the steps of a person."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

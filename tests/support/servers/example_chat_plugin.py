@@ -1,7 +1,5 @@
 """A pytest plugin that adds the notifier of docs/how-to/extend.md to the contract tests."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ If Prometheus and Alertmanager are not
 available, the tests that need them are skipped.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import time

@@ -1,7 +1,5 @@
 """A fake Alertmanager: receives alerts with its API v2, and sends webhooks to the daemon."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import hashlib

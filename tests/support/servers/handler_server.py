@@ -1,7 +1,5 @@
 """An HTTP server whose handler a test provides."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 from aiohttp import web

@@ -4,8 +4,6 @@ The registry also issues its tokens, as GHCR does. With another ``realm``, the t
 Docker Hub.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import hashlib

@@ -1,7 +1,5 @@
 """Starts fake servers for Slack, PagerDuty and webhooks, and returns the settings of their channels."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import dataclass

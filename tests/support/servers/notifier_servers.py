@@ -4,8 +4,6 @@ Each fails on demand (``faults``, one per request in order) and keeps what it ac
 answers are those of docs.slack.dev, developer.pagerduty.com (Events API v2) and docs.opsgenie.com (Alert API).
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import hmac

@@ -1,7 +1,5 @@
 """Notices, and notifiers of all kinds with fake servers."""
 
-from __future__ import annotations
-
 import contextlib
 import dataclasses
 import datetime

@@ -1,7 +1,5 @@
 """Runs promtool and amtool with the shipped files."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

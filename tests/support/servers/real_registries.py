@@ -1,7 +1,5 @@
 """Real image registries with and without passwords."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Pods that serve metrics of requests over HTTP, and grow their counters with the time."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import time

@@ -1,7 +1,5 @@
 """A fake Slack workspace with an app that has buttons: dialogs, ephemeral messages and Socket Mode."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import json

@@ -1,7 +1,5 @@
 """A Slack notifier, and the server that records its requests."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A TCP proxy that can delay, block or close connections."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import enum
@@ -75,8 +73,7 @@ class Proxy:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         self._open.add(writer)
-        # Python 3.11 logs an error if the task of a stream server ends with CancelledError.
-        with contextlib.suppress(OSError, asyncio.CancelledError):
+        with contextlib.suppress(OSError):
             async with self._connect() as (upstream_reader, upstream_writer):
                 if self._mode is not Mode.REFUSE:
                     await asyncio.gather(self._copy(reader, upstream_writer), self._copy(upstream_reader, writer))

@@ -1,7 +1,5 @@
 """Checks that CPU time grows linearly with the input. The ratio of two measurements does not depend on the machine."""
 
-from __future__ import annotations
-
 import gc
 import time
 from collections.abc import Callable

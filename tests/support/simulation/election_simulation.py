@@ -1,7 +1,5 @@
 """Simulates leader election: an API server with faults, inaccurate wall clocks, and virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import datetime

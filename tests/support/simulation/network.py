@@ -4,8 +4,6 @@ Time passes only when no task has anything to do, so a release of half an hour t
 delay of each message. Runs with the same seed are equal, and other seeds lead to other orders of events.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import contextvars
@@ -18,10 +16,9 @@ import socket
 from collections import deque
 from collections.abc import Callable, Coroutine
 from email.utils import format_datetime
-from typing import Any, TypeVar
+from typing import Any
 from unittest import mock
 
-Result = TypeVar("Result")
 Address = tuple[str, int]
 Message = bytes | Exception | None
 """Data, or None for the end of the stream. An exception closes the connection; EOFError closes it normally."""
@@ -36,7 +33,7 @@ MAX_BUSY_ITERATIONS = 1_000_000
 _ITERATIONS_PER_TICK = 10_000
 
 
-def run(main: Callable[[SimulatedLoop], Coroutine[Any, Any, Result]], seed: int) -> Result:
+def run[Result](main: Callable[[SimulatedLoop], Coroutine[Any, Any, Result]], seed: int) -> Result:
     """Run a coroutine function in a new loop, and return its result."""
     with asyncio.Runner(loop_factory=lambda: SimulatedLoop(seed)) as runner:
         loop = runner.get_loop()

@@ -1,14 +1,12 @@
 """Runs releases with the daemon, Flagger and an API server in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import datetime
 from collections.abc import AsyncIterator, Callable, Coroutine
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 import aiohttp
 import pytest
@@ -40,8 +38,6 @@ TIMES: dict[str, Any] = {
     "detection": {"mode": "off"},
 }
 """Settings with the usual intervals, because waiting takes no time."""
-
-Result = TypeVar("Result")
 
 
 @dataclass(slots=True)
@@ -150,10 +146,10 @@ class Release:
         return [(one.started, one.user_agent, one.method, one.path, one.status) for one in self.api.requests]
 
 
-Scenario = Callable[[Release], Coroutine[Any, Any, Result]]
+type Scenario[Result] = Callable[[Release], Coroutine[Any, Any, Result]]
 
 
-def run(scenario: Scenario[Result], folder: Path, seed: int) -> Result:
+def run[Result](scenario: Scenario[Result], folder: Path, seed: int) -> Result:
     """Run a scenario with a canary that Flagger has initialized. Only the scenario starts the daemon."""
 
     async def run_with_flagger(release: Release) -> Result:
@@ -168,7 +164,7 @@ def run(scenario: Scenario[Result], folder: Path, seed: int) -> Result:
     return _simulate(run_with_flagger, folder, seed)
 
 
-def run_staged(scenario: Scenario[Result], folder: Path, seed: int) -> Result:
+def run_staged[Result](scenario: Scenario[Result], folder: Path, seed: int) -> Result:
     """Run a scenario with a canary at 0% that the stage driver of Pullback promotes."""
 
     async def run_without_controller(release: Release) -> Result:
@@ -187,7 +183,7 @@ def run_staged(scenario: Scenario[Result], folder: Path, seed: int) -> Result:
     return _simulate(run_without_controller, folder, seed)
 
 
-def _simulate(scenario: Scenario[Result], folder: Path, seed: int) -> Result:
+def _simulate[Result](scenario: Scenario[Result], folder: Path, seed: int) -> Result:
     async def main(loop: SimulatedLoop) -> Result:
         with pytest.MonkeyPatch.context() as patched:
             patched.setattr(managed_fields, "now", loop.now)

@@ -1,7 +1,5 @@
 """An event loop for ``UpdateQueue`` in which a test decides when each step runs."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable
 from typing import Any, cast

@@ -4,8 +4,6 @@ Time passes only when no running loop has anything to do. After ``resume``, a su
 that became due in the meantime.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import heapq

@@ -81,7 +81,7 @@ class Release:
     """The disturbances that can overlap the present interval."""
 
     @classmethod
-    def healthy(cls, seed: int, seconds: float, interval: float = 1.0) -> "Release":
+    def healthy(cls, seed: int, seconds: float, interval: float = 1.0) -> Release:
         """A release with random traffic and every disturbance that this module knows."""
         source = random.Random(seed)
         share = source.choice([0.01, 0.05, 0.1, 0.25, 0.5])

@@ -1,7 +1,5 @@
 """Which canaries the store has after objects were added, changed and deleted in any order."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import random

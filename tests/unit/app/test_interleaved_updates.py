@@ -1,7 +1,5 @@
 """The store finds the same canaries however changes and the updates of earlier changes interleave."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

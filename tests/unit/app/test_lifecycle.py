@@ -1,7 +1,5 @@
 """How a process stops: in reverse order, with a timeout for each cleanup."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

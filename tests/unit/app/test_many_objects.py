@@ -3,8 +3,6 @@
 All changes are handled in the event loop of the daemon, so a long one delays the alerts of all other namespaces.
 """
 
-from __future__ import annotations
-
 import functools
 from collections import Counter
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Settings of the Python process."""
 
-from __future__ import annotations
-
 import gc
 from pathlib import Path
 

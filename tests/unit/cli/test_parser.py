@@ -1,7 +1,5 @@
 """Every command says in its ``--help`` what it does."""
 
-from __future__ import annotations
-
 import argparse
 
 import pytest

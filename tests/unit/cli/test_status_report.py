@@ -1,7 +1,5 @@
 """The overview of ``pullback status`` fits on a screen, and texts of cluster objects stay texts."""
 
-from __future__ import annotations
-
 import dataclasses
 import os
 import re

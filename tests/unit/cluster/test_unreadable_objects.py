@@ -1,7 +1,5 @@
 """What the store and a rollback do with unreadable objects."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 

@@ -1,7 +1,5 @@
 """Which canaries a replica measures."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import dataclasses

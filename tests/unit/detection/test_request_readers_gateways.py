@@ -1,7 +1,5 @@
 """When the counters of gateways are used for a canary, and what they mean."""
 
-from __future__ import annotations
-
 import pytest
 
 from daemon.detection.sampling import request_readers

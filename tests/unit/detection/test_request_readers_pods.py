@@ -1,7 +1,5 @@
 """What the counters of pods mean, while pods restart, join, end, and cannot be read."""
 
-from __future__ import annotations
-
 import pytest
 
 from daemon.detection.sampling import request_readers

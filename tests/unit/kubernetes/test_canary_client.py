@@ -1,7 +1,5 @@
 """Annotations of canary objects. Data that arrives during a write must not be lost."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable
 from typing import Any, cast

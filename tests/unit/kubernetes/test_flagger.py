@@ -1,7 +1,5 @@
 """Parsing of Flagger ``Canary`` objects: annotations, weight steps, webhooks and checksums."""
 
-from __future__ import annotations
-
 import datetime
 from typing import Any
 

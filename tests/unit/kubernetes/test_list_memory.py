@@ -1,7 +1,5 @@
 """Lists of objects whose size the users of one namespace decide."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator
 from typing import Any, cast

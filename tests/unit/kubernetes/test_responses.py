@@ -1,7 +1,5 @@
 """Reading lines from a stream."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import AsyncIterator

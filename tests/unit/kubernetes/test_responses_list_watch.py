@@ -1,7 +1,5 @@
 """Decoding of lists and watch events. An invalid object does not affect the others."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

@@ -1,7 +1,5 @@
 """Writing and reading ``CanaryRevision`` objects."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 import json

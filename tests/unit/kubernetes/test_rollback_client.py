@@ -1,7 +1,5 @@
 """Writing and reading ``Rollback`` objects."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """Matchers with the syntax of Alertmanager, and policy rules."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

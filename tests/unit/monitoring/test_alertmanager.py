@@ -1,7 +1,5 @@
 """Reading firing alerts from the Alertmanager API."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any

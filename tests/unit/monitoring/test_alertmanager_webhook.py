@@ -1,7 +1,5 @@
 """Parsing of Alertmanager webhooks."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import re

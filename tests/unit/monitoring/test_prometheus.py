@@ -1,7 +1,5 @@
 """Queries for the dashboard's charts are valid PromQL, and answers become one value per step."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import promql_parser

@@ -1,7 +1,5 @@
 """Names from the cluster in PromQL queries: a name cannot change the query."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

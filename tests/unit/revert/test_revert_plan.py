@@ -1,7 +1,5 @@
 """Which version a revert restores, and its steps."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Decisions about alerts, requests and active rollbacks: a table of cases, and properties for random snapshots."""
 
-from __future__ import annotations
-
 import dataclasses
 import itertools
 from typing import Any

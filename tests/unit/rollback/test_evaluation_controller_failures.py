@@ -1,7 +1,5 @@
 """Which failures of a controller need a rollback record."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 

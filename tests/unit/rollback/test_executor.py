@@ -1,7 +1,5 @@
 """A replica does not overwrite the progress that another replica has written."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 from typing import Any

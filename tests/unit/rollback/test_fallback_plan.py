@@ -1,7 +1,5 @@
 """Which fallback stops a canary whose route cannot be written."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

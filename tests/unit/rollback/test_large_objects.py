@@ -3,8 +3,6 @@
 The tests in ``tests/fuzz/test_time.py`` do not find this: they run only parsers, and enlarge one value at a time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """Printed commands work in a shell and contain the missing patch."""
 
-from __future__ import annotations
-
 import json
 import shlex
 

@@ -1,7 +1,5 @@
 """The steps of a rollback, and the names and status of its record."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import re

@@ -1,7 +1,5 @@
 """Only the leader proves, and a missing Prometheus metric is not evidence of traffic."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """A metric that appears with the first request causes no warning."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

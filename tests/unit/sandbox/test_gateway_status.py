@@ -1,7 +1,5 @@
 """The status of HTTPRoutes that the sandbox gateway writes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """Translation of HTTPRoutes into Envoy routes."""
 
-from __future__ import annotations
-
 import copy
 import re
 from fractions import Fraction

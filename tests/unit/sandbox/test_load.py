@@ -1,7 +1,5 @@
 """Statistics of the load generator, and the configurable errors of the application."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

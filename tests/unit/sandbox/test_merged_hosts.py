@@ -1,7 +1,5 @@
 """Several VirtualServices of one host: a rule for every request hides no rule of another object."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from daemon.sandbox.mesh.istio_routes import reachable_clusters, translate

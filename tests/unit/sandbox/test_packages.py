@@ -1,7 +1,5 @@
 """The search for Prometheus and Alertmanager, and the messages if they are not available."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The sandbox changes only durations in the alert rules, and only addresses in the configuration of Alertmanager."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

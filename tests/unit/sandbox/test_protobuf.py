@@ -1,7 +1,5 @@
 """Decoding of protobuf bodies. Unknown fields cause an error."""
 
-from __future__ import annotations
-
 import base64
 
 import pytest

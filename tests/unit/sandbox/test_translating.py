@@ -1,7 +1,5 @@
 """Translation of VirtualServices into Envoy routes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Authentication of callers: several valid secrets, replaced files, and invalid headers."""
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Connection limits: one caller cannot use them up for the others."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """Parsing of Flagger's webhooks."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

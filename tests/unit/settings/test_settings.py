@@ -1,7 +1,5 @@
 """Loading and validation of the settings."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

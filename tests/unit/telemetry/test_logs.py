@@ -1,7 +1,5 @@
 """Log lines about repeated drift corrections, and tracebacks."""
 
-from __future__ import annotations
-
 import dataclasses
 import io
 import sys

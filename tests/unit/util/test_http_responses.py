@@ -1,7 +1,5 @@
 """HTTP responses with invalid headers or bodies."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import ssl

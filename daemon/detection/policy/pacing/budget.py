@@ -6,9 +6,7 @@ same factor, so no service waits for ever.
 """
 
 from collections.abc import Iterable
-from typing import Generic, NamedTuple, TypeVar
-
-Key = TypeVar("Key")
+from typing import NamedTuple
 
 SPARE_SHARE = 0.15
 _SAVED_SECONDS = 0.15
@@ -25,11 +23,11 @@ class Pause(NamedTuple):
     longest: float
 
     @staticmethod
-    def between(shortest: float, longest: float) -> "Pause":
+    def between(shortest: float, longest: float) -> Pause:
         return Pause(shortest, max(shortest, longest))
 
 
-class Request(NamedTuple, Generic[Key]):
+class Request[Key](NamedTuple):
     """A read whose shortest pause is over. ``lateness`` is its wait in longest pauses, so it is due from 1."""
 
     key: Key
@@ -48,7 +46,7 @@ class UnitCost(NamedTuple):
     def seconds(self) -> float:
         return self.spent / self.units
 
-    def add(self, spent: float, units: float) -> "UnitCost":
+    def add(self, spent: float, units: float) -> UnitCost:
         kept = _REMEMBERED_UNITS / (_REMEMBERED_UNITS + units)
         return UnitCost(self.spent * kept + spent, self.units * kept + units)
 
@@ -59,14 +57,14 @@ class Budget(NamedTuple):
     left: float = _SAVED_SECONDS
     spare: float = _SAVED_SECONDS
 
-    def after(self, seconds: float, share: float, spent: float) -> "Budget":
+    def after(self, seconds: float, share: float, spent: float) -> Budget:
         left = self.left + share * seconds - spent
         # Due reads can exceed the spare share for hours. That debt must not slow the next single release.
         spare = max(-_SAVED_SECONDS, self.spare + min(share, SPARE_SHARE) * seconds - spent)
         saved = max(_SAVED_SECONDS, share * seconds)
         return Budget(min(left, saved), min(spare, saved))
 
-    def choose(self, requests: Iterable[Request[Key]]) -> list[Key]:
+    def choose[Key](self, requests: Iterable[Request[Key]]) -> list[Key]:
         """The latest first."""
         chosen, planned = [], 0.0
         for request in sorted(requests, key=lambda request: -request.lateness):

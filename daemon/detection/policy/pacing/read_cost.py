@@ -29,7 +29,7 @@ class ReadCost:
 
     answers: tuple[float, ...] = ()
 
-    def add(self, seconds: float) -> "ReadCost":
+    def add(self, seconds: float) -> ReadCost:
         return ReadCost((*self.answers, seconds)[-_MAX_ANSWERS:])
 
     @property

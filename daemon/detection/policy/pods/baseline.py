@@ -113,7 +113,7 @@ class Course:
 
     def add(
         self, served: RequestCounters, seconds: float, baseline: Baseline, limits: DetectionLimits, share: float = 1.0
-    ) -> "Course":
+    ) -> Course:
         """``share``: the part of these requests that the new version has got."""
         now, waited = self.seconds + seconds, self.idle_seconds + seconds
         accepted = served.requests - max(count_refused(served), served.rejected - served.abandoned)
@@ -147,7 +147,7 @@ class Course:
         slow_endpoints = self.slow_endpoints.add(served, past, seconds, harms)
         return Course(harms, now, slowness, slow_endpoints, unrefused, 0.0 if served.requests else waited)
 
-    def find(self, limits: DetectionLimits, application: "Course", kinds: Container[Harm]) -> list[Sign]:
+    def find(self, limits: DetectionLimits, application: Course, kinds: Container[Harm]) -> list[Sign]:
         """Clear harm is only a suspicion, because nothing shows that the release is its cause."""
         harms = self.harms.find(self.seconds, limits, application.harms, describe=_describe, kinds=kinds)
         signs = (*harms, *(self._find_far_slower(limits, application) if Harm.SLOW in kinds else ()))
@@ -163,7 +163,7 @@ class Course:
             if one.level >= Level.CLEAR and not (one.is_latency and is_fix)
         ]
 
-    def _find_far_slower(self, limits: DetectionLimits, application: "Course") -> Iterator[Sign]:
+    def _find_far_slower(self, limits: DetectionLimits, application: Course) -> Iterator[Sign]:
         """A version can be slow only with all of the load. It gets as long to warm up as a canary."""
         total = {} if application.harms.is_slow_by_intent(limits) else {"requests": self.slowness}
         for subject, slowness in (total | self.slow_endpoints.by_subject(limits)).items():

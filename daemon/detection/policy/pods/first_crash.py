@@ -34,7 +34,7 @@ class ServingPods:
     estimates: Mapping[str, float] = dataclasses.field(default_factory=dict)
     """The good answers of each other pod, by the counters of gateways."""
 
-    def add_own(self, counted: Iterable[PodInterval], history: PodHistory, at: datetime.datetime) -> "ServingPods":
+    def add_own(self, counted: Iterable[PodInterval], history: PodHistory, at: datetime.datetime) -> ServingPods:
         """Adds the requests that the pods have counted themselves."""
         if not (waiting := self._list_waiting(history)):
             return self
@@ -43,9 +43,7 @@ class ServingPods:
         }
         return ServingPods({**self.since, **dict.fromkeys(serving, at)}, self.estimates)
 
-    def add_sent(
-        self, sent: RequestCounters, share: float, history: PodHistory, at: datetime.datetime
-    ) -> "ServingPods":
+    def add_sent(self, sent: RequestCounters, share: float, history: PodHistory, at: datetime.datetime) -> ServingPods:
         """Adds requests of which a gateway has sent this ``share`` to the canary. It does not say to which pod."""
         if not (waiting := self._list_waiting(history)):
             return self

@@ -22,7 +22,7 @@ class Resizes(NamedTuple):
     excused_count: int | None = None
     """The ``crashes`` of the pod after its last restart for a resize."""
 
-    def observe(self, pod: MeasuredPod) -> "Resizes":
+    def observe(self, pod: MeasuredPod) -> Resizes:
         pending = self.pending | {name for name, _ in pod.restart_sizes - self.pod.restart_sizes}
         ended = 0 if pod.last_exit == OUT_OF_MEMORY else max(0, pod.crashes - self.pod.crashes)
         excused = frozenset(sorted(pending)[:ended])

@@ -60,7 +60,7 @@ def observe_pods(
 ) -> PodObservation:
     """Both pairs are those of canary and stable."""
     running = [_running(one) for one in pods]
-    (ready, wanted), (stable_ready, stable_wanted) = map(_count_ready, workloads, running)
+    (ready, wanted), (stable_ready, stable_wanted) = map(_count_ready, workloads, running, strict=True)
     if canary.ready_pod_count is not None:
         # A paused Rollout starts no pods, so a hold must not wait for pods that do not exist.
         ready, wanted = (canary.ready_pod_count, canary.pod_count) if canary.pod_count else (None, 0)
@@ -124,7 +124,7 @@ class PodHistory:
     resizes: Mapping[str, Resizes] = dataclasses.field(default_factory=dict)
     """Of the pods of both versions that restart for a resize."""
 
-    def add(self, seen: PodObservation, now: float, *, has_traffic: bool) -> "PodHistory":
+    def add(self, seen: PodObservation, now: float, *, has_traffic: bool) -> PodHistory:
         """A canary that has served is also judged at a weight of 0, because it loses its weight with its pods."""
         if not (has_traffic or (self.has_served and seen.wanted)):
             return PodHistory()

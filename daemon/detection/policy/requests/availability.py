@@ -36,7 +36,7 @@ class _Period:
     stable: float = 0.0
     expected: float = 0.0
 
-    def add(self, new: "_Period", kept: float = 1.0) -> "_Period":
+    def add(self, new: _Period, kept: float = 1.0) -> _Period:
         return _Period(
             self.seconds * kept + new.seconds, self.canary * kept + new.canary,
             self.stable * kept + new.stable, self.expected * kept + new.expected,
@@ -53,7 +53,7 @@ class Completions:
     latest: _Period = _Period()
     """About the last hundred requests."""
 
-    def add(self, canary: float, stable: float, seconds: float, weight: float) -> "Completions":
+    def add(self, canary: float, stable: float, seconds: float, weight: float) -> Completions:
         """``weight`` in percent, above 0 and below 100."""
         if weight < self.weight:
             return Completions(weight=weight)
@@ -126,7 +126,7 @@ class Backlog:
     requests: float = 0.0
     seconds: float = 0.0
 
-    def add(self, canary: Sequence[PodInterval], stable: Sequence[PodInterval], seconds: float) -> "Backlog":
+    def add(self, canary: Sequence[PodInterval], stable: Sequence[PodInterval], seconds: float) -> Backlog:
         new, old = (
             [pod.counters.in_progress for pod in pods if pod.counters.in_progress < math.inf]
             for pods in (canary, stable)
@@ -161,7 +161,7 @@ class Crashes:
     pods: Sequence[MeasuredPod] = ()
     times: Mapping[str, tuple[float, ...]] = dataclasses.field(default_factory=dict)
 
-    def observe(self, pods: Sequence[MeasuredPod], now: float) -> "Crashes":
+    def observe(self, pods: Sequence[MeasuredPod], now: float) -> Crashes:
         """Crashes before a pod is first seen count only if it is still down."""
         known, times = {pod.name: pod.crashes for pod in self.pods}, {}
         for pod in pods:

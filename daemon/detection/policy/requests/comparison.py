@@ -163,7 +163,7 @@ class Comparison:
     uncounted: Uncounted = dataclasses.field(default_factory=Uncounted)
     given_up: tuple[GivenUp, GivenUp] = (GivenUp(), GivenUp())
 
-    def restart(self, *, is_after_strike: bool) -> "Comparison":
+    def restart(self, *, is_after_strike: bool) -> Comparison:
         """For a canary that gets its traffic, or loses it."""
         return Comparison(
             harms=self.harms.restart(self.unanswered.list_harmful()),

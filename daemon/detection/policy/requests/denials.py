@@ -94,13 +94,13 @@ class Denials:
     stable_requests: float = 0.0
     usually_missing: Tally = (0.0, 0.0)
 
-    def restart(self, stable_requests: float, stable_statuses: Statuses) -> "Denials":
+    def restart(self, stable_requests: float, stable_statuses: Statuses) -> Denials:
         """The arguments are all that stable has served since the last restart."""
         if self.stable_requests:
             return Denials()  # the canary has had a weight, so stable can have lacked its assets
         return Denials(usually_missing=(stable_requests, Denial.MISSING.count(stable_statuses)))
 
-    def add(self, canary: RequestCounters, stable: RequestCounters, context: Context) -> "Denials":
+    def add(self, canary: RequestCounters, stable: RequestCounters, context: Context) -> Denials:
         """Adds one interval. Without a weight, nothing tells how many good answers the canary should have."""
         if context.routing is Routing.UNKNOWN or context.ratio == math.inf:
             return self

@@ -24,7 +24,7 @@ class GivenUp(NamedTuple):
     begun: float = 0.0
     seconds: float = 0.0
 
-    def add(self, served: RequestCounters, seconds: float, usual_seconds: float) -> tuple["GivenUp", RequestCounters]:
+    def add(self, served: RequestCounters, seconds: float, usual_seconds: float) -> tuple[GivenUp, RequestCounters]:
         """Also returns the counters of the interval, with the requests that are now known to be given up."""
         if not (served.unanswered or self.waiting):
             return GivenUp(), served

@@ -150,7 +150,7 @@ class _Scope:
     stable: EndpointCounters = _NO_REQUESTS
     watches: Mapping[Harm, Watch] = dataclasses.field(default_factory=dict)
 
-    def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> "_Scope":
+    def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> _Scope:
         all_stable, watches = self.stable.add(_narrow(stable)), {}
         usual = all_stable.duration / (all_stable.requests or math.inf)
         new, old = _tally(canary, usual, is_stable=False), _tally(stable, usual, is_stable=True)
@@ -211,7 +211,7 @@ class Harms:
     struck: frozenset[str] = frozenset()
     """The endpoints that harmed users before a restart, also if they have given good answers since."""
 
-    def restart(self, unanswered: Iterable[str] = ()) -> "Harms":
+    def restart(self, unanswered: Iterable[str] = ()) -> Harms:
         """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
         stable, before = self.total.stable, self.total.find_watch(Harm.FAILED)
         total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed), refuting=before.refuting)})
@@ -227,7 +227,7 @@ class Harms:
         rules: Rules,
         context: Context,
         sample_sizes: Mapping[str, float] | None = None,
-    ) -> "Harms":
+    ) -> Harms:
         """Adds one interval. An endpoint that fails takes the place of one that does not.
 
         ``sample_sizes``: by endpoint, if ``stable`` is an estimate from so many earlier requests.
@@ -282,7 +282,7 @@ class Harms:
         self,
         now: float,
         limits: DetectionLimits,
-        application: "Harms",
+        application: Harms,
         describe: Callable[[Counts, str], str] = describe_counts,
         kinds: Container[Harm] = frozenset(Harm),
     ) -> Iterator[Sign]:
@@ -307,7 +307,7 @@ class Harms:
         if Harm.REFUSED in kinds and not limits.intended_changes:
             yield from self._find_denials(now, application)
 
-    def _find_denials(self, now: float, application: "Harms") -> Iterator[Sign]:
+    def _find_denials(self, now: float, application: Harms) -> Iterator[Sign]:
         for kind, watch in self.denials.find():
             if watch.run is None or watch.level is None or watch.level < Level.CLEAR or not watch.is_current(now):
                 continue
@@ -320,7 +320,7 @@ class Harms:
             seconds = now - run.began_at
             yield Sign(text, watch.level, is_from_start=run.is_from_start, seconds=seconds, rule=RuleName.DENIALS)
 
-    def end_run(self, endpoint: str, harm: Harm) -> "Harms":
+    def end_run(self, endpoint: str, harm: Harm) -> Harms:
         """Later harm begins a new run. An empty ``endpoint`` means all requests."""
         scope = self.endpoints[endpoint] if endpoint else self.total
         if (watch := scope.watches.get(harm)) is None:

@@ -87,7 +87,7 @@ class Run:
     bursts: int = 0
     burst_at: float = -math.inf
 
-    def add(self, canary: Tally, stable: Tally, now: float) -> "Run":
+    def add(self, canary: Tally, stable: Tally, now: float) -> Run:
         run = dataclasses.replace(self, canary=total((self.canary, canary)), stable=total((self.stable, stable)))
         if not canary[1]:
             return dataclasses.replace(run, answers=self.answers + canary[0])
@@ -151,7 +151,7 @@ class Watch:
     refuting: float = 0.0
     """After a strike for harm that no retries explain: until so many good answers, new harm is the same one."""
 
-    def add(self, canary: Tally, stable: Tally, rule: Rule, context: Context) -> "Watch":
+    def add(self, canary: Tally, stable: Tally, rule: Rule, context: Context) -> Watch:
         now, run = context.now, self.run
         if run is not None or canary[1]:
             earlier = self.canary[0] if self.canary[0] > self.refuting else 0.0

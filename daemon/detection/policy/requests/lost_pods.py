@@ -22,7 +22,7 @@ class LostPods:
     expected: float = 0.0
     seconds_since_gain: float = math.inf
 
-    def add(self, split: TrafficSplit, read: int, answers: tuple[float, float], seconds: float) -> "LostPods":
+    def add(self, split: TrafficSplit, read: int, answers: tuple[float, float], seconds: float) -> LostPods:
         """``read``: the number of canary pods in this interval. ``answers``: of canary and stable."""
         since_loss = 0.0 if split.canary_pods < self.ready else self.seconds_since_loss + seconds
         since_gain = 0.0 if 0 < self.ready < split.canary_pods else self.seconds_since_gain + seconds

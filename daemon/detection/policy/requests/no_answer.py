@@ -39,7 +39,7 @@ class NoAnswer:
     is_undivided: bool = False
     """The source counts both versions together, so no comparison of the versions sees these losses."""
 
-    def add(self, reading: Reading, share: float) -> "NoAnswer":
+    def add(self, reading: Reading, share: float) -> NoAnswer:
         if reading.canary is not None:
             sent, lost = reading.canary.requests, _count_lost(reading.canary)
             if sent > lost:

@@ -45,7 +45,7 @@ class _Clusters:
     def size(self) -> float:
         return persistence.whole_cluster(self.sizes / self.blocks)
 
-    def add(self, stable: Tallies, seconds: float) -> "_Clusters":
+    def add(self, stable: Tallies, seconds: float) -> _Clusters:
         block = persistence.merge((self.block, stable))
         if self.seconds + seconds < _BLOCK_SECONDS:
             return _Clusters(self.previous, block, self.seconds + seconds, self.sizes, self.blocks, self.has_bursts)
@@ -66,7 +66,7 @@ class Peak:
     recent: Tally = (0.0, 0.0)
     rate: float = 0.0
 
-    def add(self, stable: Tally, seconds: float) -> "Peak":
+    def add(self, stable: Tally, seconds: float) -> Peak:
         kept = math.exp(-seconds / _RECENT_SECONDS)
         requests, bad = self.recent[0] * kept + stable[0], self.recent[1] * kept + stable[1]
         at_least = (bad - 1.5 * math.sqrt(bad)) / requests if requests else 0.0
@@ -91,7 +91,7 @@ class OutcomeTest:
 
     def add(
         self, canary: Tallies, stable: Tallies, seconds: float, allowance: Allowance, threshold: float
-    ) -> "OutcomeTest":
+    ) -> OutcomeTest:
         """Adds one interval. ``threshold``: the evidence that a confirmation needs."""
         served, baseline = persistence.total(canary.values()), persistence.total(stable.values())
         counts = Counts(round(served[0]), round(served[1]), round(baseline[0]), round(baseline[1]))

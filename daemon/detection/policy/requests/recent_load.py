@@ -29,7 +29,7 @@ class Load:
     histogram: RequestCounters = NO_COUNTERS
     failed: float = 0.0
 
-    def add(self, counters: RequestCounters, pods: int, kept: float) -> "Load":
+    def add(self, counters: RequestCounters, pods: int, kept: float) -> Load:
         return Load(
             self.per_pod * kept + counters.requests / max(pods, 1),
             self.timed * kept + timed_requests(counters),

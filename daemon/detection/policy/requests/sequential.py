@@ -55,7 +55,7 @@ class Counts:
     stable: int
     stable_failed: int
 
-    def __add__(self, other: "Counts") -> "Counts":
+    def __add__(self, other: Counts) -> Counts:
         return Counts(
             self.canary + other.canary, self.canary_failed + other.canary_failed,
             self.stable + other.stable, self.stable_failed + other.stable_failed,

@@ -61,7 +61,7 @@ class _Period(NamedTuple):
     expected: float = 0.0
     """The answers that the canary should have beside those of stable, by the weight of each moment."""
 
-    def add(self, new: "_Period", kept: float = 1.0) -> "_Period":
+    def add(self, new: _Period, kept: float = 1.0) -> _Period:
         return _Period(*(old * kept + added for old, added in zip(self, new, strict=True)))
 
 
@@ -84,7 +84,7 @@ class Silence:
     applies_weight: bool = False
     has_detour: bool = False
 
-    def restart(self) -> "Silence":
+    def restart(self) -> Silence:
         """Keeps only what stable gets while the canary gets nothing."""
         return Silence() if self.weight else Silence(lowest=self.present)
 
@@ -98,7 +98,7 @@ class Silence:
         is_binding: bool = False,
         applies_weight: bool = False,
         has_detour: bool = False,
-    ) -> "Silence":
+    ) -> Silence:
         """``weight`` in percent, below 100. ``is_binding`` and ``has_detour`` are those of ``TrafficSplit``, and
         ``applies_weight`` is that of ``GatewayInterval``."""
         routed = max(0.0, stable.requests - stable.abandoned - stable.bypassed)

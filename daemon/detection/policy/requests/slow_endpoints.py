@@ -19,7 +19,7 @@ class SlowEndpoints:
 
     by_name: Mapping[str, Slowness] = dataclasses.field(default_factory=dict)
 
-    def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float, known: Harms) -> "SlowEndpoints":
+    def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float, known: Harms) -> SlowEndpoints:
         """Adds one interval of the pods. Errors are fast, so only an endpoint that works on stable is compared."""
         slow = (one.name for one in canary.endpoints if one.duration > FAR_SLOWER_SECONDS * one.requests)
         followed = {}

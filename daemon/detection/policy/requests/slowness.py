@@ -113,7 +113,7 @@ class _Spell:
     was_fast: bool = False
     """Before the spell, the canary was about as fast as stable."""
 
-    def add(self, new: _Means) -> "_Spell | None":
+    def add(self, new: _Means) -> _Spell | None:
         if not (new.shows(_NEARLY_EXTREME) or self.means[-1].shows(_NEARLY_EXTREME)):
             return None
         return dataclasses.replace(
@@ -152,13 +152,13 @@ class Slowness:
     was_fast: bool = False
     """That of this spell."""
 
-    def restart(self) -> "Slowness":
+    def restart(self) -> Slowness:
         """A canary gets its time to warm up only once."""
         if self.spell is None:
             return Slowness(spent=self.spent, was_fast=self.was_fast)
         return Slowness(spent=self.spell.seconds, was_fast=self.spell.was_fast)
 
-    def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float) -> "Slowness":
+    def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float) -> Slowness:
         """Adds one interval."""
         block = self.unfinished._replace(seconds=self.unfinished.seconds + seconds)
         if count_timed(canary) or count_timed(stable):
@@ -173,7 +173,7 @@ class Slowness:
             return dataclasses.replace(self, unfinished=block)
         return self._add_block(block)
 
-    def _add_block(self, block: _Block) -> "Slowness":
+    def _add_block(self, block: _Block) -> Slowness:
         means, latest = block.means, (*self.latest, block)[-_FEW_BLOCKS:]
         in_a_row = self.slow_in_a_row + 1 if means.shows(_CLEAR) else 0
         slow = [one for one in latest if one.means.shows(_STILL_CLEAR if self.suspected else _CLEAR)]

@@ -65,7 +65,7 @@ class Unanswered:
     attempt_at: float = -math.inf
     gaps: Mapping[str, _Gap] = dataclasses.field(default_factory=dict)
 
-    def add_sent(self, sent: tuple[RequestCounters, RequestCounters], usual_seconds: float, now: float) -> "Unanswered":
+    def add_sent(self, sent: tuple[RequestCounters, RequestCounters], usual_seconds: float, now: float) -> Unanswered:
         """Adds one interval of the gateways."""
         new, old = (_tally(one, usual_seconds) for one in sent)
         sums = self.sums._replace(
@@ -75,7 +75,7 @@ class Unanswered:
             return Unanswered(sums._replace(attempts=sums.attempts + 1), now, self.gaps)
         return Unanswered(sums, self.attempt_at, self.gaps)
 
-    def add_served(self, canary: RequestCounters, stable: RequestCounters) -> "Unanswered":
+    def add_served(self, canary: RequestCounters, stable: RequestCounters) -> Unanswered:
         """Adds one interval of the pods."""
         sums = self.sums._replace(
             canary_answers=self.sums.canary_answers + canary.requests,

@@ -35,10 +35,10 @@ class Uncounted:
     is_confirmed: bool = False
     """The weight has once agreed with the pods. From then on, their count is enough."""
 
-    def restart(self) -> "Uncounted":
+    def restart(self) -> Uncounted:
         return Uncounted(is_confirmed=self.is_confirmed)
 
-    def add(self, served: float, sent: GatewayInterval, ratio: float, seconds: float) -> "Uncounted":
+    def add(self, served: float, sent: GatewayInterval, ratio: float, seconds: float) -> Uncounted:
         """``served``: by the canary's pods. They can be read less often, so the sums begin with one of their reads."""
         by_pods = self.by_pods + served - sent.canary.requests
         if self.is_confirmed:
@@ -53,7 +53,7 @@ class Uncounted:
 
     def complete(
         self, served: float, sent: GatewayInterval, rate: float, usual_seconds: float
-    ) -> tuple["Uncounted", GatewayInterval]:
+    ) -> tuple[Uncounted, GatewayInterval]:
         """``rate`` and ``usual_seconds`` are those of stable. An application can count a stream when it begins."""
         apart_seconds = max(_READ_SECONDS, _ROUNDS_APART * sent.round_seconds)
         under_way = _FEW + self.ratio * rate * (apart_seconds + _TIMES * usual_seconds)

@@ -40,7 +40,7 @@ class Pace(NamedTuple):
     requests: float = 0.0
     seconds: float = 0.0
 
-    def add(self, reading: Reading, kept: float = 1.0) -> "Pace":
+    def add(self, reading: Reading, kept: float = 1.0) -> Pace:
         return Pace(self.requests * kept + reading.requests, self.seconds * kept + reading.seconds * reading.coverage)
 
     @property
@@ -63,7 +63,7 @@ class Past:
     """The service before it last became worse, ``worse_seconds`` ago."""
     worse_seconds: float = 0.0
 
-    def add(self, reading: Reading, served: RequestCounters) -> "Past":
+    def add(self, reading: Reading, served: RequestCounters) -> Past:
         """``served``: the requests of the reading that show what is usual. Those of a canary do not."""
         earlier, latest = self.earlier, add_up((self.latest, served))
         lifetime = reading.lifetime or self.lifetime
@@ -78,7 +78,7 @@ class Past:
         is_small = latest.requests < min(_DOUBTFUL_REQUESTS, earlier.requests / 2) and period < MEMORY_SECONDS
         return past if is_small and _DOUBTFUL <= change < _CHANGED else past._close_period()
 
-    def _close_period(self) -> "Past":
+    def _close_period(self) -> Past:
         earlier = _scale(self.earlier, _fade(self.latest_seconds, self.earlier.requests))
         closed = Past(pace=self.pace, lifetime=self.lifetime, well=self.well, worse_seconds=self.worse_seconds)
         has_worsened = is_worse(self.latest, than=earlier)
@@ -92,7 +92,7 @@ class Past:
         total = dataclasses.replace(total, endpoints=limit_endpoints(total.endpoints))
         return dataclasses.replace(closed, earlier=total)
 
-    def return_to(self, baseline: Baseline) -> "Past":
+    def return_to(self, baseline: Baseline) -> Past:
         """Forgets the requests since this baseline. Trouble from before it stays known."""
         requests = baseline.stable.requests
         pace = Pace(requests, requests / baseline.rate) if baseline.rate else self.pace

@@ -38,7 +38,7 @@ class SourceState:
     compared_at: datetime.datetime | None = None
     """When the course ends."""
 
-    def batch(self, reading: Reading, share: float) -> tuple["SourceState", Reading | None]:
+    def batch(self, reading: Reading, share: float) -> tuple[SourceState, Reading | None]:
         """Returns the joined readings once they are long enough."""
         joined = reading if self.waiting is None else self.waiting.join(reading)
         if joined.seconds < _BATCH_SECONDS:
@@ -50,7 +50,7 @@ class SourceState:
 
     def compare(
         self, reading: Reading, limits: DetectionLimits, share: float, start_seconds: float, at: datetime.datetime
-    ) -> "SourceState":
+    ) -> SourceState:
         """``share``: the part of the requests that the new version gets. ``start_seconds`` is that of ``Baseline``."""
         if self.baseline is None:
             return self
@@ -64,7 +64,7 @@ class SourceState:
         recent = _keep_recent((*self.recent, reading)) if reading.requests else self.recent
         return dataclasses.replace(self, course=course, is_undivided=is_undivided, recent=recent, compared_at=at)
 
-    def restart(self) -> "SourceState":
+    def restart(self) -> SourceState:
         return dataclasses.replace(self, course=Course(), recent=())
 
     def list_since(self, seconds: float) -> Iterator[Reading]:

@@ -39,11 +39,11 @@ class Service:
     watched_since: datetime.datetime | None = None
     """Between its releases: since when it has a baseline, because another service of the namespace is released."""
 
-    def restart(self) -> "Service":
+    def restart(self) -> Service:
         """Earlier requests no longer count."""
         return dataclasses.replace(self, sources=sources.restart(self.sources), troubles={})
 
-    def forget_harm(self) -> "Service":
+    def forget_harm(self) -> Service:
         return dataclasses.replace(self, sources=baselines.forget_harm(self.sources))
 
     def list_troubles(self, *, is_minor: bool) -> list[Trouble]:

@@ -79,7 +79,7 @@ class _Words(NamedTuple):
     before: str = "before the release"
 
     @classmethod
-    def choose(cls, state: SourceState, share: float, *, is_new_version: bool) -> "_Words":
+    def choose(cls, state: SourceState, share: float, *, is_new_version: bool) -> _Words:
         if not state.is_undivided:
             return cls(" on stable", "on stable")
         if 0 < share < 1:

@@ -8,7 +8,7 @@ import asyncio
 import dataclasses
 import re
 from collections.abc import Awaitable, Iterator, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
@@ -18,7 +18,6 @@ from daemon.util import errors
 from daemon.util.parsing.lenient import at, mapping, sequence, text
 
 Json = Mapping[str, Any]
-T = TypeVar("T")
 
 _MAX_LISTED_PODS = 1000
 _MAX_LISTED_EVENTS = 2000
@@ -131,7 +130,7 @@ class EvidenceCollector:
             self._collected.missing += [f"{item}: not read within {timeout:g} s" for item in self._pending]
         return self._collected
 
-    async def _try_read(self, item: str, read: Awaitable[T]) -> T | None:
+    async def _try_read[T](self, item: str, read: Awaitable[T]) -> T | None:
         """None if it could not be read. The item is then listed as missing."""
         self._pending[item] = None
         try:

@@ -272,7 +272,7 @@ class ConfigMapEvidenceStore:
                     return await self._create(record, evidence)
             except TimeoutError as error:
                 raise errors.Unavailable(f"{CONFIG_MAPS.kind} {name}: not written in time") from error
-            except (errors.Rejected, errors.NotFound):
+            except errors.Rejected, errors.NotFound:
                 raise
             except errors.ExternalError as error:
                 wait = max(pause, error.retry_after if isinstance(error, errors.RateLimited) else 0.0)

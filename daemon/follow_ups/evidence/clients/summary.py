@@ -203,7 +203,7 @@ def redact_templates(templates: Iterable[Json], redactor: Redactor) -> list[Json
     return [marking.redact(one) for one in templates if len(json.dumps(one)) <= _MAX_TEMPLATE_LENGTH]
 
 
-def _compare(stable: Mapping[str, Any] | None, canary: Mapping[str, Any] | None, redactor: "_TemplateRedactor") -> str:
+def _compare(stable: Mapping[str, Any] | None, canary: Mapping[str, Any] | None, redactor: _TemplateRedactor) -> str:
     before, after = (_write_yaml(template, redactor) for template in (stable, canary))
     lines = list(difflib.unified_diff(before, after, "stable", "canary", n=5, lineterm=""))
     if stable is None or canary is None:
@@ -211,7 +211,7 @@ def _compare(stable: Mapping[str, Any] | None, canary: Mapping[str, Any] | None,
     return "\n".join(lines or ["the pod templates do not differ"]) + "\n"
 
 
-def _write_yaml(template: Mapping[str, Any] | None, redactor: "_TemplateRedactor") -> list[str]:
+def _write_yaml(template: Mapping[str, Any] | None, redactor: _TemplateRedactor) -> list[str]:
     if template is None:
         return []
     dump: str = yaml.dump(redactor.redact(template), Dumper=_Dumper, sort_keys=True, allow_unicode=True, width=4096)

@@ -30,7 +30,7 @@ class Options(NotifierOptions):
     """``kind: kubernetes-events``. It has no options."""
 
 
-def build(options: Options, dependencies: NotifierDependencies) -> "EventsNotifier":  # noqa: ARG001 - there are none
+def build(options: Options, dependencies: NotifierDependencies) -> EventsNotifier:  # noqa: ARG001 - there are none
     return EventsNotifier(dependencies.client)
 
 

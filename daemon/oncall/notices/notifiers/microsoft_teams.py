@@ -37,7 +37,7 @@ class Options(NotifierOptions):
     """Time limit of one request."""
 
 
-def build(options: Options, dependencies: NotifierDependencies) -> "TeamsNotifier":
+def build(options: Options, dependencies: NotifierDependencies) -> TeamsNotifier:
     return TeamsNotifier(options, dependencies)
 
 

@@ -65,7 +65,7 @@ class Options(NotifierOptions):
     """Tags for routing rules."""
 
 
-def build(options: Options, dependencies: NotifierDependencies) -> "OpsgenieNotifier":
+def build(options: Options, dependencies: NotifierDependencies) -> OpsgenieNotifier:
     return OpsgenieNotifier(options, dependencies)
 
 

@@ -43,7 +43,7 @@ class Options(NotifierOptions):
     """The affected component. Default: the name of the canary."""
 
 
-def build(options: Options, dependencies: NotifierDependencies) -> "PagerDutyNotifier":
+def build(options: Options, dependencies: NotifierDependencies) -> PagerDutyNotifier:
     return PagerDutyNotifier(options, dependencies)
 
 

@@ -108,7 +108,7 @@ class Options(NotifierOptions):
     """Buttons for actions: ``app_token_file`` and ``users``. By default, messages have none."""
 
 
-def build(options: Options, dependencies: NotifierDependencies) -> "SlackNotifier":
+def build(options: Options, dependencies: NotifierDependencies) -> SlackNotifier:
     return SlackNotifier(options, dependencies)
 
 
@@ -248,9 +248,7 @@ class SlackClient:
         # The SDK ignores NO_PROXY. The session uses all proxy variables.
         self.api.proxy = None
 
-    async def call(
-        self, method: Callable[..., Awaitable["AsyncSlackResponse"]], **arguments: Any
-    ) -> "AsyncSlackResponse":
+    async def call(self, method: Callable[..., Awaitable[AsyncSlackResponse]], **arguments: Any) -> AsyncSlackResponse:
         """Raises NotFound if the message does not exist any more, and the errors of ``Notifier``."""
         from slack_sdk.errors import SlackApiError  # noqa: PLC0415
 
@@ -271,7 +269,7 @@ class SlackClient:
             raise errors.Unavailable(f"{self._name}: expected a JSON object in the answer") from error
 
     async def search(
-        self, method: Callable[..., Awaitable["AsyncSlackResponse"]], is_match: Callable[[dict[str, Any]], bool],
+        self, method: Callable[..., Awaitable[AsyncSlackResponse]], is_match: Callable[[dict[str, Any]], bool],
         **arguments: Any,
     ) -> str:  # fmt: skip
         """The ``ts`` of the first message that matches. Empty if there is none, or without the permission to search."""
@@ -281,7 +279,7 @@ class SlackClient:
                 page = await self.call(
                     method, limit=_MESSAGES_PER_PAGE, include_all_metadata=True, cursor=cursor, **arguments
                 )
-            except (errors.Rejected, errors.NotFound, http_responses.AccessError):
+            except errors.Rejected, errors.NotFound, http_responses.AccessError:
                 # A repeated message is better than a missing one.
                 return ""
             for message in sequence(page.get("messages")):
@@ -292,7 +290,7 @@ class SlackClient:
                 break
         return ""
 
-    def _map_error(self, error: "SlackApiError") -> errors.ExternalError:
+    def _map_error(self, error: SlackApiError) -> errors.ExternalError:
         response = error.response
         status = int(getattr(response, "status_code", 0) or getattr(response, "status", 0))
         data = mapping(getattr(response, "data", None))

@@ -44,7 +44,7 @@ class Options(NotifierOptions):
         return self
 
 
-def build(options: Options, dependencies: NotifierDependencies) -> "WebhookNotifier":
+def build(options: Options, dependencies: NotifierDependencies) -> WebhookNotifier:
     return WebhookNotifier(options, dependencies)
 
 

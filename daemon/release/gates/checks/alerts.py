@@ -49,7 +49,7 @@ class Options(CheckOptions):
     """If true, a check that has passed is not repeated for this revision."""
 
 
-def build(name: str, options: Options, dependencies: CheckDependencies) -> "AlertsCheck":  # noqa: ARG001 - it needs none
+def build(name: str, options: Options, dependencies: CheckDependencies) -> AlertsCheck:  # noqa: ARG001 - it needs none
     if dependencies.alerts is None:
         raise errors.ConfigurationError("kind: alerts needs an Alertmanager; set alert_polling.alertmanager_urls")
     return AlertsCheck(options, dependencies, dependencies.alerts)

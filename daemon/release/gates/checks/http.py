@@ -134,7 +134,7 @@ class Options(CheckOptions):
         return self
 
 
-def build(name: str, options: Options, dependencies: CheckDependencies) -> "HttpCheck":  # noqa: ARG001 - it needs none
+def build(name: str, options: Options, dependencies: CheckDependencies) -> HttpCheck:  # noqa: ARG001 - it needs none
     return HttpCheck(options, dependencies)
 
 
@@ -316,7 +316,7 @@ class Expectation:
             return f"expected JSON, got more than {len(response.body)} bytes"
         try:
             document = json_reader.loads(response.body)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             body = "a body that is not JSON" if response.body else "an empty body"
             return f"expected JSON, got {response.status} with {body}"
         for path, expected in self.json.items():

@@ -22,7 +22,7 @@ class Options(ImageOptions):
     """Time limit for all images together."""
 
 
-def build(name: str, options: Options, dependencies: CheckDependencies) -> "ImageCheck":  # noqa: ARG001 - it needs none
+def build(name: str, options: Options, dependencies: CheckDependencies) -> ImageCheck:  # noqa: ARG001 - it needs none
     return ImageCheck(options, dependencies)
 
 

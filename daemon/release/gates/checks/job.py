@@ -228,7 +228,7 @@ class Options(CheckOptions):
     command that reads the log."""
 
 
-def build(name: str, options: Options, dependencies: CheckDependencies) -> "JobCheck":
+def build(name: str, options: Options, dependencies: CheckDependencies) -> JobCheck:
     return JobCheck(name, options, dependencies)
 
 

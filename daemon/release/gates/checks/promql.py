@@ -144,7 +144,7 @@ class Options(CheckOptions):
         return self
 
 
-def build(name: str, options: Options, dependencies: CheckDependencies) -> "PromqlCheck":  # noqa: ARG001 - it needs none
+def build(name: str, options: Options, dependencies: CheckDependencies) -> PromqlCheck:  # noqa: ARG001 - it needs none
     if not (options.metric or options.url or dependencies.prometheus_url):
         raise errors.ConfigurationError("url: expected a URL, since no Prometheus is configured")
     return PromqlCheck(options, dependencies)

@@ -145,7 +145,7 @@ def _read_login(entry: Any, key: str) -> Login | None:
         return None
     try:
         name, colon, password = base64.b64decode(entry["auth"], validate=True).decode().partition(":")
-    except (binascii.Error, UnicodeDecodeError):
+    except binascii.Error, UnicodeDecodeError:
         raise ValueError(f"{key}: auth is not base64 of name:password") from None
     if not colon:
         raise ValueError(f"{key}: auth is not base64 of name:password")
@@ -173,7 +173,11 @@ def _is_login_for(key: str, reference: ImageReference) -> bool:
         return False
     (pattern, _, wanted_port), (name, _, port) = host.lower().partition(":"), reference.registry.lower().partition(":")
     patterns, parts = pattern.split("."), name.split(".")
-    return port == wanted_port and len(parts) == len(patterns) and all(map(fnmatch.fnmatchcase, parts, patterns))
+    return (
+        port == wanted_port
+        and len(parts) == len(patterns)
+        and all(map(fnmatch.fnmatchcase, parts, patterns, strict=True))
+    )
 
 
 # -- options

@@ -26,7 +26,7 @@ class Options(CheckOptions):
     """If true, a check that has passed is not repeated for this revision."""
 
 
-def build(name: str, options: Options, dependencies: CheckDependencies) -> "RequestsCheck":  # noqa: ARG001 - it needs none
+def build(name: str, options: Options, dependencies: CheckDependencies) -> RequestsCheck:  # noqa: ARG001 - it needs none
     if dependencies.requests is None:
         raise errors.ConfigurationError("kind: requests needs the detection; set detection.mode to report or act")
     return RequestsCheck(options, dependencies.requests)

@@ -120,7 +120,7 @@ class Options(ImageOptions):
         return self
 
 
-def build(name: str, options: Options, dependencies: CheckDependencies) -> "SignatureCheck":  # noqa: ARG001
+def build(name: str, options: Options, dependencies: CheckDependencies) -> SignatureCheck:  # noqa: ARG001
     return SignatureCheck(options, dependencies)
 
 

@@ -101,7 +101,7 @@ class Options(RegistryOptions):
     """Time limit for all requests together."""
 
 
-def build(name: str, options: Options, dependencies: CheckDependencies) -> "WorkflowCheck":  # noqa: ARG001
+def build(name: str, options: Options, dependencies: CheckDependencies) -> WorkflowCheck:  # noqa: ARG001
     return WorkflowCheck(options, dependencies)
 
 

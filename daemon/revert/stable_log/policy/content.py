@@ -59,11 +59,11 @@ class ConfigMap:
         own = [write for write in self.writes if not write.keys.isdisjoint(keys)]
         return max(own or self.writes, key=lambda write: write.at, default=None)
 
-    def list_changed_keys(self, other: "ConfigMap") -> list[str]:
+    def list_changed_keys(self, other: ConfigMap) -> list[str]:
         differences = (self.content[section].items() ^ other.content[section].items() for section in SECTIONS)
         return sorted({key for pairs in differences for key, _ in pairs})
 
-    def take_keys(self, keys: Collection[str], other: "ConfigMap") -> "ConfigMap":
+    def take_keys(self, keys: Collection[str], other: ConfigMap) -> ConfigMap:
         """This ConfigMap, with these keys as the ``other`` one has them."""
         sections = {}
         for section in SECTIONS:

@@ -101,7 +101,7 @@ def with_traefik_file(pod: ProxyPod, files: Mapping[str, str]) -> ProxyPod:
     try:
         document = tomllib.loads(files[name]) if name.endswith(".toml") else strict_yaml.load(files[name], name)
         return dataclasses.replace(pod, options=dict(_flatten(mapping(document), "")))
-    except (tomllib.TOMLDecodeError, errors.ConfigurationError, RecursionError):
+    except tomllib.TOMLDecodeError, errors.ConfigurationError, RecursionError:
         return pod
 
 

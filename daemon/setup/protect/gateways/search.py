@@ -55,7 +55,7 @@ class GatewaySearch:
         self._proxies: dict[frozenset[Program], list[ProxyPod] | errors.ExternalError] = {}
         self.problems: list[str] = []
 
-    def for_namespace(self, namespace: str) -> "GatewaySearch":
+    def for_namespace(self, namespace: str) -> GatewaySearch:
         """A search for another canary. They share the list of all pods, and the reviews."""
         other = copy.copy(self)
         other._namespace, other.problems = namespace, []  # noqa: SLF001
@@ -159,7 +159,7 @@ class GatewaySearch:
         body = {"apiVersion": _REVIEWS.api_version, "kind": _REVIEWS.kind, "spec": spec}
         try:
             return at(await self._client.create(USER, _REVIEWS, None, body), "status", "allowed") is True
-        except (errors.NotFound, errors.Rejected):
+        except errors.NotFound, errors.Rejected:
             return False
 
     async def _find_selector(self, pod: ProxyPod) -> dict[str, str]:

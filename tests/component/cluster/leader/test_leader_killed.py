@@ -3,8 +3,6 @@
 After SIGSTOP and SIGCONT, the old leader detects that it is not the leader any more.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Leader election with a Lease, with the embedded API server or a real one."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import datetime

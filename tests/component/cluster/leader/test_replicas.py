@@ -1,7 +1,5 @@
 """Several replicas: all of them handle alerts, and one of them is the leader."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import datetime

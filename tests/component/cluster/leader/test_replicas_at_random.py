@@ -1,7 +1,5 @@
 """Two replicas with random connection failures. They must never run leader tasks at the same time."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import functools

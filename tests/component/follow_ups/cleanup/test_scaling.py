@@ -1,7 +1,5 @@
 """The daemon finds and pauses the autoscalers of a canary, and restores them exactly, also after a crash."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import json

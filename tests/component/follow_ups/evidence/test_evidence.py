@@ -1,7 +1,5 @@
 """Evidence of rollbacks: its content, its limits, and what is missing after failures. The tests use real HTTP."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import json

@@ -3,8 +3,6 @@
 The weight stays 0 without these follow-ups (invariant 6).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager

@@ -1,7 +1,5 @@
 """Errors during the Helm follow-up: crashes between its two writes, missing permissions, conflicts, and timeouts."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The canary weight is a Helm value. After weight 0 in the route, the daemon also updates the Helm release."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Buttons in Slack, with a fake Slack and the permissions of the chart."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import json

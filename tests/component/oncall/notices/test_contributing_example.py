@@ -1,7 +1,5 @@
 """The notification channel in docs/how-to/extend.md works as it is printed."""
 
-from __future__ import annotations
-
 import importlib
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Delivery of notices to channels that fail: retries, metrics, and no repeated messages."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """After weight 0: evidence, cleanup, notices and incidents. A failure of one does not affect the others."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 from pathlib import Path

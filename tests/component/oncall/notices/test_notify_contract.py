@@ -1,7 +1,5 @@
 """Requirements for all channels, tested with fake servers that can fail."""
 
-from __future__ import annotations
-
 import re
 import traceback
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """Kubernetes Events about canaries and rollbacks."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Alerts in Opsgenie and Jira Service Management."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Incidents in PagerDuty."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Slack: the message of a rollback, its replies, and the search after a lost response."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Notices as signed webhooks."""
 
-from __future__ import annotations
-
 import contextlib
 import datetime
 from collections.abc import AsyncIterator

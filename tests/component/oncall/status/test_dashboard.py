@@ -1,7 +1,5 @@
 """The dashboard that the daemon serves: its files, its data, and the stream of changes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

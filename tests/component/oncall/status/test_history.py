@@ -1,7 +1,5 @@
 """Past rollbacks in the HTTP API and in the commands."""
 
-from __future__ import annotations
-
 import datetime
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Read-only HTTP endpoints of the daemon, and its queries to Prometheus."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import json

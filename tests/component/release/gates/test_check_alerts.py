@@ -1,7 +1,5 @@
 """Checks of kind alerts, with responses of Alertmanager's API v2."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Checks of kind http."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

@@ -1,7 +1,5 @@
 """Checks of kind image, with a registry that requires tokens."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import AsyncIterator

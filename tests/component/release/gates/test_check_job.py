@@ -1,7 +1,5 @@
 """Checks of kind job. The tests set the status that the Job controller would set."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator

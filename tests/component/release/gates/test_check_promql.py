@@ -1,7 +1,5 @@
 """Checks of kind promql."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 import urllib.parse

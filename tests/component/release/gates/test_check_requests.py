@@ -1,7 +1,5 @@
 """A check of kind ``requests`` opens a gate as soon as the pods' counters show no difference."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Checks of kind signature, with a fake cosign program."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

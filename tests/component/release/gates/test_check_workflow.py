@@ -1,7 +1,5 @@
 """Checks of kind workflow, with a fake GitHub API."""
 
-from __future__ import annotations
-
 import itertools
 import ssl
 import time

@@ -1,7 +1,5 @@
 """Checks and pauses of canaries whose weight is changed by people or a pipeline."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any

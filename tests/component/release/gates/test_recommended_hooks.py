@@ -1,7 +1,5 @@
 """The recommended webhooks in Flagger, while Pullback responds, and while all replicas are stopped."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

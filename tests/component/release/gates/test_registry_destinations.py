@@ -1,7 +1,5 @@
 """Registries in pod templates must not lead requests to internal services."""
 
-from __future__ import annotations
-
 import ipaddress
 import ssl
 from collections.abc import AsyncIterator

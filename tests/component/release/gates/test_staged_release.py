@@ -1,7 +1,5 @@
 """A staged release with Flagger: the conditions that open and close each gate."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import re

@@ -1,7 +1,5 @@
 """A complete release with internal and opt-in users, driven by Pullback. It succeeds, or fails at one of the stages."""
 
-from __future__ import annotations
-
 import contextlib
 import datetime
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The end of a release by the stage driver: the stable Deployment gets the new version, and the canary scales to 0."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import json

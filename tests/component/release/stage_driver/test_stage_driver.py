@@ -1,7 +1,5 @@
 """The stage driver for releases without a controller: it raises weights, evaluates the gates, and starts rollbacks."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from pathlib import Path

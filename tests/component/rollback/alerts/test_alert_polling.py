@@ -1,7 +1,5 @@
 """The daemon polls Alertmanager, and handles alerts whose webhooks were lost."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import re

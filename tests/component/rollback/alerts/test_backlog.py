@@ -1,7 +1,5 @@
 """Alerts that arrive while the store has a changed route, but has not updated its canary yet."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``pullback doctor`` with a cluster, stubs of Prometheus and Alertmanager, and a running daemon."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """``pullback doctor`` with the permissions of the daemon in its pod, and on a computer outside of the cluster."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """``pullback drill`` with a daemon and a fake Alertmanager. A failed drill reports the step that has failed."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """How the daemon handles the alerts of drills, and real alerts at the same time."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Rollbacks with HTTPRoutes and GRPCRoutes, and the patches of the route client."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Rollbacks with ingress-nginx, with Flagger and without a controller."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import AsyncIterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """One canary with several kinds of route objects."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from pathlib import Path
 

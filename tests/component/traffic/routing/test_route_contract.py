@@ -1,7 +1,5 @@
 """Requirements for every kind of route object, tested over HTTP with one sample of each kind."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 from collections.abc import AsyncIterator

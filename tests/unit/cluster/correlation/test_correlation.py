@@ -1,7 +1,5 @@
 """Which canary the labels of an alert mean."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterator, Mapping
 

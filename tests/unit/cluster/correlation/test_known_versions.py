@@ -1,7 +1,5 @@
 """The version of a canary: from a pod label, or from the image tag."""
 
-from __future__ import annotations
-
 import dataclasses
 
 import pytest

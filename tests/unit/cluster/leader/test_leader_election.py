@@ -1,7 +1,5 @@
 """The rules of leader election, each with a test in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import itertools

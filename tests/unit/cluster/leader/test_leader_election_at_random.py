@@ -3,8 +3,6 @@
 The same simulation finds a second leader if the elector violates a rule. This shows that the check can fail.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable

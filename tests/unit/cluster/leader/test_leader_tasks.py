@@ -1,7 +1,5 @@
 """A new leader asks each task about every canary, also about those without a record."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

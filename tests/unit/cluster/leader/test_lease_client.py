@@ -1,7 +1,5 @@
 """Parsing of ``Lease`` objects with invalid fields."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

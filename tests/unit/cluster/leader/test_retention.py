@@ -1,7 +1,5 @@
 """Which records are deleted, and which ones a filter selects."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """The cleanup after zero: which steps it plans, and which workloads it never scales."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

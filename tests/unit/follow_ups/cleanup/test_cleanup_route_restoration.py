@@ -1,7 +1,5 @@
 """When the replaced routes of a finished rollback are restored."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The leader restores a redirected Service when its canary exists."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import AsyncMock
 

@@ -1,7 +1,5 @@
 """In which order the evidence of several rollbacks of one canary is stored."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from typing import Any

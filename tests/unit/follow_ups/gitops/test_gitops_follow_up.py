@@ -1,7 +1,5 @@
 """Which GitOps object raised a canary, how its controller can ignore the field, and when it is suspended."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import shlex

@@ -1,7 +1,5 @@
 """Setting the routes in a Helm manifest to zero, and encoding and decoding Helm's Secrets."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import gzip

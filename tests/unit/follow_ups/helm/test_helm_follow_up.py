@@ -1,7 +1,5 @@
 """When the Helm follow-up starts and ends, and how it changes a release."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

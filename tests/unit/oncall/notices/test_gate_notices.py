@@ -1,7 +1,5 @@
 """Notices about gates that stay closed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Which notices each kind of channel gets about a rollback."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

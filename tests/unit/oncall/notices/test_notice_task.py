@@ -1,7 +1,5 @@
 """When the delivery queue sends a notice, and what it writes into the record before and afterwards."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Notices about promotions."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """The last update of a message that requests an approval."""
 
-from __future__ import annotations
-
 import pytest
 
 from daemon.model.notice import DeliveryState, RollbackState, Severity

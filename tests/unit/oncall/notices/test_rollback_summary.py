@@ -1,7 +1,5 @@
 """The summary of a rollback in notices."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """A drill affects only its own canary, opens no incident, and a dry run never prevents a real rollback."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import dataclasses

@@ -1,7 +1,5 @@
 """What people on call read about a canary: its state, the cause, and the next step."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The time range of the overview's charts, and the times of a rollback that only Prometheus knows."""
 
-from __future__ import annotations
-
 import datetime
 from typing import Any
 

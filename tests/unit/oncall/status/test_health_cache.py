@@ -1,7 +1,5 @@
 """Changes of the store reach every subscriber, in reports of bounded size."""
 
-from __future__ import annotations
-
 import asyncio
 
 from daemon.model.canary import CanaryRef

@@ -1,7 +1,5 @@
 """Which approvals are valid for a promotion."""
 
-from __future__ import annotations
-
 import datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """When checks run, and how long their results count, in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import datetime

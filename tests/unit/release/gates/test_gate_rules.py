@@ -1,7 +1,5 @@
 """The answer of each gate, as a table of cases. ``test_gate_rules_properties`` tests random snapshots."""
 
-from __future__ import annotations
-
 import dataclasses
 import inspect
 import re

@@ -1,7 +1,5 @@
 """Properties of all gates, for random snapshots."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """The present stage and its soak time."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

@@ -1,7 +1,5 @@
 """When a revision gets a record, and how the record follows the canary."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

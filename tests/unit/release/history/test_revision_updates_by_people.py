@@ -1,7 +1,5 @@
 """Actions of people and answers of gates in the record of a revision, and updates by several replicas."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The timeline of a revision, and entries that are not stored yet: order, counts and limits."""
 
-from __future__ import annotations
-
 import dataclasses
 from functools import reduce
 

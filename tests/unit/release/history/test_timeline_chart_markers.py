@@ -1,7 +1,5 @@
 """Labels of the events that the dashboard marks above its charts."""
 
-from __future__ import annotations
-
 import pytest
 
 from daemon.model.revision import EntryKind, TimelineEntry

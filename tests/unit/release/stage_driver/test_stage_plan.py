@@ -1,7 +1,5 @@
 """The steps of the stage driver for a canary without a controller."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The end of a release without a controller, and what the next revision gets back."""
 
-from __future__ import annotations
-
 import pytest
 
 from daemon.model.canary import Controller, Workload

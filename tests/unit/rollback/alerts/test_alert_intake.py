@@ -1,7 +1,5 @@
 """Which Watchdog alerts count, and when a warning appears."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 from typing import Any

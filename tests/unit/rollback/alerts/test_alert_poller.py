@@ -1,7 +1,5 @@
 """When Alertmanager is polled, and what a complete list of alerts changes."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import dataclasses

@@ -1,7 +1,5 @@
 """Alert rules with and without problems."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

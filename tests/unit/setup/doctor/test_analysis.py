@@ -1,7 +1,5 @@
 """Queries of ``promql`` checks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

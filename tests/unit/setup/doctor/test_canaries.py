@@ -1,7 +1,5 @@
 """Canaries without a controller, and the routes of other canaries, found as the daemon finds them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The permissions that ``pullback doctor`` examines, compared with those of the chart."""
 
-from __future__ import annotations
-
 import yaml
 
 from daemon import settings

@@ -1,7 +1,5 @@
 """Reading documents and scripts from files, and examining scripts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Every defect in the example documents is found, and the shipped configuration has none."""
 
-from __future__ import annotations
-
 import pytest
 
 from daemon.setup.doctor.examination import FindingSeverity

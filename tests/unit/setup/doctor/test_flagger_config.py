@@ -1,7 +1,5 @@
 """The analysis and the webhooks of a Canary."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

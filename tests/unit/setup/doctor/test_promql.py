@@ -1,7 +1,5 @@
 """Labels, windows and thresholds of PromQL expressions."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

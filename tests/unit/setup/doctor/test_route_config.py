@@ -1,7 +1,5 @@
 """Routes that a rollback cannot set to 0%, and other problems of routes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The time from the first failed request to 0%."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """Route kinds declare which routers and plugins of Argo Rollouts Pullback supports."""
 
-from __future__ import annotations
-
 import dataclasses
 
 import pytest

@@ -1,7 +1,5 @@
 """A patch with tests fails if another client has changed one of its values."""
 
-from __future__ import annotations
-
 import dataclasses
 from typing import Any
 

@@ -1,8 +1,6 @@
 """Which changes of a route object are allowed for a canary: every patch of the planner, but no patch from a forged
 ``OriginalValue`` that affects other owners."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

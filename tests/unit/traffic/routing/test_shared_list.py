@@ -3,8 +3,6 @@
 No shipped kind is like this. The test shows that the planner and ``BackendPatcher`` support such a kind.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping
 from fractions import Fraction

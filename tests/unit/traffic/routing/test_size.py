@@ -1,7 +1,5 @@
 """Large route objects: the CPU time grows linearly with the size, and the size is limited."""
 
-from __future__ import annotations
-
 import gc
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Long work does not block the event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Iterator

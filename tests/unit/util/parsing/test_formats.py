@@ -1,7 +1,5 @@
 """Parsing and formatting of durations and times."""
 
-from __future__ import annotations
-
 import datetime
 
 import pytest

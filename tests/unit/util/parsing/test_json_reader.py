@@ -1,7 +1,5 @@
 """Reading JSON from other systems within limits."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

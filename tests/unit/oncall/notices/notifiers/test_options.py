@@ -1,7 +1,5 @@
 """Validation of the configured channels, and helpers of the notifiers."""
 
-from __future__ import annotations
-
 import datetime
 from pathlib import Path
 from typing import Any

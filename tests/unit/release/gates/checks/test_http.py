@@ -1,7 +1,5 @@
 """Expected values in a JSON response."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

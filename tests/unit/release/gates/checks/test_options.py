@@ -1,7 +1,5 @@
 """Validation of the configured checks."""
 
-from __future__ import annotations
-
 import json
 import stat
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Names of container images, and credentials for their registries."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Variables in queries, URLs and Jobs."""
 
-from __future__ import annotations
-
 import dataclasses
 import string
 
