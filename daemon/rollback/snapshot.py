@@ -412,7 +412,8 @@ def _was_found_different(record: CanaryRevision | None) -> bool:
 
 def _find_last_strike(record: CanaryRevision | None) -> datetime.datetime | None:
     verdict = read_verdict(record)
-    return verdict.strikes[-1].at if verdict.strikes and not verdict.memory.sight.is_blind else None
+    explains_errors = not (verdict.memory.sight.is_blind or verdict.memory.trouble)
+    return verdict.strikes[-1].at if verdict.strikes and explains_errors else None
 
 
 def _checksum(request: RollbackRequest | None, canary: Canary | None) -> str:

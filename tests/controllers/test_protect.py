@@ -48,6 +48,7 @@ async def release_with_burst(shop, name):
         return {version_of(one) for one in shop.find_pods(name, stable=True)} == {"v2"}
 
     await shop.until(lambda: is_promoted() or shop.triggers(name), within=300)
+    await asyncio.sleep(100)  # with rare scrapes, the alert begins only after the promotion
     assert shop.triggers(name) == []
 
 
@@ -55,6 +56,7 @@ async def test_a_burst_that_raises_the_generated_alerts_ends_no_release(assets, 
     applications = [
         Application("flagger", ISTIO, rate=100, analysis={"stepWeights": [20, 30, 40, 50, 60]}),
         Application("rollout", ISTIO, rate=50, is_rollout=True),
+        Application("late", ISTIO, rate=50, is_rollout=True, scrape="30s"),
     ]
     async with Shop(applications, tmp_path).running(assets, alerting_binaries) as shop:
         await shop.protect("flagger")  # the first run restarts the daemon

@@ -37,9 +37,9 @@ def describe_further(alert: AlertPause, canary: Canary, revisions: Sequence[Cana
 
 
 def describe_late(alert: AlertPause, canary: Canary) -> Account:
-    """An alert that has begun after a repair has outlasted the window of its rule."""
+    """An alert that has begun after a repair or a strike has outlasted the window of its rule."""
     return Account(
-        f"{canary.ref}: {alert.alertname} still fires after the repair",
+        f"{canary.ref}: {alert.alertname} still fires after the promotion",
         "Users can be affected.",
         f"{alert.alertname} fires since {alert.starts_at:%H:%M:%SZ}. The errors from before the last promotion "
         "have left the window of its rule, so they no longer explain it.",

@@ -28,6 +28,8 @@ def evaluate_alert(
         decision = suppressed_alerts.soften(snapshot, alert, rule, decision)
     elif decision.reason is Reason.ALERT_FIRES and own_pods.is_answered_by_strike(snapshot, alert):
         decision = _evaluate_pause(snapshot, alert)
+    elif decision.reason in {Reason.PROMOTION_IN_PROGRESS, Reason.ALERT_AFTER_PROMOTION}:
+        decision = own_pods.check_strike_before_promotion(snapshot, alert) or decision
     canary = snapshot.canary
     if decision.verdict is Verdict.PAUSE and canary and canary.has_resumed(build_pause(canary, alert, decision)):
         return Decision(Verdict.IGNORE, Reason.ALERT_RESUMED, f"a person has ended the pause by {alert.name}")
@@ -136,6 +138,9 @@ def build_ignored_pause(
     is_earlier = decision.reason is Reason.ALERT_OLDER_THAN_REVISION and evidence.is_about_application
     is_further = decision.reason is Reason.ALREADY_HANDLED and snapshot.promotion.bake_ends_at is not None
     is_real = not (snapshot.dry_run or alert.is_drill or alert.key in snapshot.alerts.resolved)
+    if is_real and decision == own_pods.check_strike_before_promotion(snapshot, alert):
+        due_at = own_pods.find_end_of_strike_errors(snapshot, alert)
+        return dataclasses.replace(application_alerts.build_note(alert), due_at=due_at)
     if not ((is_earlier or is_further) and is_real):
         return None
     is_late = decision == own_pods.check_earlier_harm(snapshot, alert)

@@ -90,12 +90,33 @@ def is_answered_by_strike(snapshot: CanarySnapshot, alert: Alert) -> bool:
 
     They must not count twice. The alert holds the release meanwhile, and the detection judges the second chance.
     """
-    canary, struck_at = snapshot.canary, snapshot.traffic.struck_at
-    if canary is None or struck_at is None or alert.annotations.get(YIELDS_ANNOTATION) != "true":
+    canary, drained_at = snapshot.canary, find_end_of_strike_errors(snapshot, alert)
+    if canary is None or drained_at is None:
         return False
     if not (canary.is_under_analysis and can_hold(canary)) or canary.is_by_replicas:
         return False  # no revision is promoted under a critical alert (invariant 15)
-    return (snapshot.now - struck_at).total_seconds() <= _drain_time.estimate_delay(alert) + _RESOLVE_SECONDS
+    return snapshot.now <= drained_at
+
+
+def check_strike_before_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
+    """A short release reaches its promotion before the errors of its strike raise the alert. It is only noted."""
+    due_at = find_end_of_strike_errors(snapshot, alert)
+    if due_at is None or alert.starts_at >= due_at:
+        return None
+    return Decision(
+        Verdict.IGNORE,
+        Reason.ALREADY_HANDLED,
+        f"the window of {alert.name} still has the errors of the strike; it pages if it still fires at "
+        f"{due_at:%H:%M:%SZ}",
+    )
+
+
+def find_end_of_strike_errors(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime | None:
+    """When the errors of the last strike no longer explain the alert. None if it does not yield to a strike."""
+    struck_at = snapshot.traffic.struck_at
+    if struck_at is None or alert.annotations.get(YIELDS_ANNOTATION) != "true":
+        return None
+    return formats.add_seconds(struck_at, _drain_time.estimate_delay(alert) + _RESOLVE_SECONDS)
 
 
 def check_earlier_harm(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:

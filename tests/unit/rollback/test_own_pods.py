@@ -221,3 +221,30 @@ def test_a_silenced_own_alert_still_holds_after_a_strike():
 )
 def test_a_strike_softens_no_other_alert(changes):
     assert decide_after_strike(35, **changes) is Verdict.ROLL_BACK
+
+
+PROMOTIONS = [
+    pytest.param({"canary": samples.canary(CanaryPhase.PROMOTING)}, id="during the promotion"),
+    pytest.param({"canary": samples.canary(CanaryPhase.SUCCEEDED), "bake_ends_at": samples.after(900)}, id="bake"),
+]
+
+
+def decide_after_promotion(promotion, starts_at=150, annotations=YIELDING):
+    """The strike began at 30 seconds. Returns the verdict, and the note that the alert leaves."""
+    alert = dataclasses.replace(samples.alert(), annotations=annotations, starts_at=samples.after(starts_at))
+    traffic = TrafficFacts(struck_at=samples.after(30))
+    snapshot = samples.snapshot(now=samples.after(starts_at + 1), traffic=traffic, **promotion)
+    decision = evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), OWN)
+    return decision.verdict, evaluation.build_ignored_pause(snapshot, alert, decision, OWN)
+
+
+@pytest.mark.parametrize("promotion", PROMOTIONS)
+def test_an_own_alert_pages_for_a_promoted_version_only_if_it_outlasts_the_errors_of_the_strike(promotion):
+    verdict, note = decide_after_promotion(promotion)
+    assert (verdict, note.due_at) == (Verdict.IGNORE, samples.after(240))
+
+
+@pytest.mark.parametrize("promotion", PROMOTIONS)
+@pytest.mark.parametrize("changes", [{"starts_at": 240}, {"annotations": {}}], ids=["later", "the team's alert"])
+def test_a_strike_delays_no_other_page_for_a_promoted_version(promotion, changes):
+    assert decide_after_promotion(promotion, **changes) == (Verdict.ESCALATE, None)

@@ -82,7 +82,7 @@ def _find_further_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def _find_late_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """They have begun after a repair, and page only if they outlast the window of their rule."""
+    """They have begun after a repair or a strike, and page only if they outlast the window of their rule."""
     record = newest(facts.recent)
     if record is None or after_rollback.is_stable_paged(facts):
         return

@@ -241,7 +241,9 @@ def test_a_late_alert_after_a_revert_pages_only_if_it_outlasts_its_window(tmp_pa
         return list_texts(incident)[1:]
 
     later = pipeline_service.run(scenario, tmp_path)
-    assert ["HighErrorRate still fires after the repair" in text for text in later] == ([] if is_resolved else [True])
+    assert ["HighErrorRate still fires after the promotion" in text for text in later] == (
+        [] if is_resolved else [True]
+    )
 
 
 @pytest.mark.parametrize("tags", [("latest", "latest"), ("4", "5")])
