@@ -16,6 +16,7 @@ from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.transport.connection import POD_NAMESPACE_FILE, ApiConnection
 from daemon.model.resources import PODS, SERVICES
 from daemon.util import errors
+from daemon.util.http import trust
 from daemon.util.parsing.fields import read_list, read_mapping
 from daemon.util.parsing.lenient import at
 
@@ -92,7 +93,7 @@ async def open_session(
     client: KubernetesClient, api: ApiConnection, timeout: float | None = None
 ) -> AsyncIterator[aiohttp.ClientSession]:
     resolver = _Resolver(client, api)
-    connector = aiohttp.TCPConnector(resolver=resolver)
+    connector = aiohttp.TCPConnector(resolver=resolver, ssl=trust.system_context())
     limit = aiohttp.ClientTimeout(total=timeout)
     middlewares = () if POD_NAMESPACE_FILE.exists() else (functools.partial(_reach_service, api),)
     try:

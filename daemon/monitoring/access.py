@@ -11,6 +11,7 @@ import aiohttp
 import pydantic
 
 from daemon.util import errors
+from daemon.util.http import trust
 
 Headers = dict[
     Annotated[str, pydantic.Field(pattern=r"^[A-Za-z0-9_-]+$")],
@@ -63,4 +64,4 @@ ANONYMOUS = Access()
 @functools.lru_cache(maxsize=16)
 def _load_authority(path: pathlib.Path, _modified_at: int) -> ssl.SSLContext:
     """aiohttp reuses a connection only with the same context."""
-    return ssl.create_default_context(cafile=path)
+    return trust.create_context(path)

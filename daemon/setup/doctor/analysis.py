@@ -24,6 +24,7 @@ from daemon.setup.doctor import flagger_config
 from daemon.setup.doctor.cluster_state import RUN_IN_POD, runs_in_pod
 from daemon.setup.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.util import errors
+from daemon.util.http import trust
 from daemon.util.parsing.formats import describe_duration
 
 # -- whether the queries of checks measure the canary only
@@ -100,7 +101,7 @@ async def examine_detection(settings: Settings, client: KubernetesClient) -> lis
     await load_objects(view, settings, client, about=NO_CANARY)
     canaries = [canary for canary in view.store.canaries() if canary.is_under_analysis and canary.revision]
     bound = asyncio.Semaphore(_CONCURRENCY)
-    async with aiohttp.ClientSession() as session:
+    async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=trust.system_context())) as session:
         pods, metrics, gateways = build_sources(settings, client, session)
         found = await _examine_gateways(gateways) if gateways is not None else []
 

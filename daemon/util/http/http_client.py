@@ -19,7 +19,7 @@ import aiohttp
 import yarl
 
 from daemon.util import errors
-from daemon.util.http import http_responses
+from daemon.util.http import http_responses, trust
 from daemon.util.parsing import json_reader
 
 
@@ -160,7 +160,9 @@ class RestrictedHttpClient:
             if not _can_be_public(str(url.host)):
                 raise rejection
             return await send(self._session, method, url, **options)
-        connector = aiohttp.TCPConnector(socket_factory=_open_public_socket, force_close=True)
+        connector = aiohttp.TCPConnector(
+            socket_factory=_open_public_socket, force_close=True, ssl=trust.system_context()
+        )
         async with aiohttp.ClientSession(connector=connector, cookie_jar=aiohttp.DummyCookieJar()) as session:
             try:
                 return await send(session, method, url, **options)

@@ -18,6 +18,7 @@ from daemon.kubernetes.transport import kubeconfig
 from daemon.kubernetes.transport.proxies import find_proxy
 from daemon.settings import Settings
 from daemon.util import errors
+from daemon.util.http import trust
 from tests.support.cluster.real_programs import real_program
 from tests.support.servers.certificates import certificate
 
@@ -50,7 +51,7 @@ async def server(certificate, tmp_path, monkeypatch):
         seen |= {"path": request.path, "certificate": bool(request.transport.get_extra_info("peercert"))}
         return web.json_response(seen, status=statuses.pop(0) if statuses else 200, headers={"Retry-After": "1"})
 
-    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=certificate)
+    tls = trust.create_context(certificate, purpose=ssl.Purpose.CLIENT_AUTH)
     tls.load_cert_chain(certificate, tmp_path / "key.pem")
     tls.verify_mode = ssl.CERT_OPTIONAL
     runner = web.ServerRunner(web.Server(echo), shutdown_timeout=0.1)

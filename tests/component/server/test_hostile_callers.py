@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import gzip
 import json
-import ssl
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -15,6 +14,7 @@ import yaml
 import yarl
 
 from daemon.server.authentication import webhook_password
+from daemon.util.http import trust
 from tests.support.builders import objects as builders
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CANARIES, CanarySetup
@@ -217,7 +217,7 @@ async def test_a_client_that_reads_no_responses_does_not_block_others(
 async def test_connections_without_a_tls_handshake_are_limited_too(
     certificate: Path, cluster: Cluster, tmp_path: Path
 ) -> None:
-    tls_context = ssl.create_default_context(cafile=str(certificate))
+    tls_context = trust.create_context(certificate)
     tls = {"certificate_file": str(certificate), "key_file": str(certificate.with_name("key.pem"))}
     web = {"tls": tls, "connections_per_address": 20}
     async with running(cluster, tmp_path, wait=False, web=web) as daemon, open_connections(daemon) as connections:

@@ -1,18 +1,27 @@
-"""A self-signed TLS certificate for servers in tests."""
+"""A TLS certificate for servers in tests, from an authority as people make it with openssl."""
 
 import subprocess
 from pathlib import Path
 
 import pytest
 
+_REQUEST = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes")
+
 
 @pytest.fixture
 def certificate(tmp_path: Path) -> Path:
-    """Create a certificate for localhost and 127.0.0.1. The file ``key.pem`` in its directory contains the key."""
-    key, certificate = tmp_path / "key.pem", tmp_path / "cert.pem"
-    subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "1",
-         "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
-        check=True, capture_output=True,
-    )  # fmt: skip
+    """Create a certificate for 127.0.0.1, followed by its authority. ``key.pem`` in its directory contains the key.
+
+    The authority lacks the extension keyUsage, which Python requires by default and Go programs do not.
+    """
+    for arguments in (
+        "-subj /CN=authority -keyout authority-key.pem -out authority.pem",
+        (
+            "-subj /CN=localhost -keyout key.pem -out cert.pem -CA authority.pem -CAkey authority-key.pem "
+            "-addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"
+        ),
+    ):
+        subprocess.run([*_REQUEST, *arguments.split()], cwd=tmp_path, check=True, capture_output=True)
+    certificate = tmp_path / "cert.pem"
+    certificate.write_bytes(certificate.read_bytes() + (tmp_path / "authority.pem").read_bytes())
     return certificate

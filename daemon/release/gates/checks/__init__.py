@@ -26,7 +26,7 @@ from daemon.release.gates.checks.known_metrics import KnownMetrics
 from daemon.release.gates.protocols import Check, RequestComparison
 from daemon.settings.fields import KindOptions, import_kinds, parse_entries, parse_seconds, raise_problems
 from daemon.util import errors, system
-from daemon.util.http import http_responses
+from daemon.util.http import http_responses, trust
 from daemon.util.parsing import text
 from daemon.util.parsing.patterns import Pattern
 from daemon.util.redaction import DEFAULT_PATTERNS, compile_patterns
@@ -127,7 +127,7 @@ def _parse_pattern(value: Any) -> Any:
 
 def _check_certificates(path: pathlib.Path) -> pathlib.Path:
     try:
-        ssl.create_default_context(cafile=str(path))
+        trust.create_context(path)
     except (OSError, ValueError) as error:
         raise ValueError(f"{path}: expected a readable file with certificates in PEM: {error}") from error
     return path
@@ -158,7 +158,7 @@ def build_ssl(ca_file: pathlib.Path | None, *, verify: bool = True) -> ssl.SSLCo
     """The ``ssl`` argument of aiohttp. Reads the file each time, because it can change. Raises OSError."""
     if not verify:
         return False
-    return True if ca_file is None else ssl.create_default_context(cafile=str(ca_file))
+    return True if ca_file is None else trust.create_context(ca_file)
 
 
 # -- the result and the time limit of a check

@@ -38,7 +38,7 @@ from daemon.release.gates.checks.registry import (
 from daemon.release.gates.checks.revision_images import filter_images
 from daemon.settings.fields import HttpUrl, KindOptions, Secret, SecretFile, require_exactly_one
 from daemon.util import errors, system
-from daemon.util.http import http_responses
+from daemon.util.http import http_responses, trust
 from daemon.util.http.http_client import HttpResponse, send
 from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import at, mapping, text
@@ -222,7 +222,7 @@ class GitHubClient:
 
     def _build_tls(self) -> ssl.SSLContext:
         """``ca_file`` can be meant for the registry only, so the certificates of the system stay."""
-        context = ssl.create_default_context()
+        context = trust.create_context()
         try:
             context.load_verify_locations(self._options.ca_file)
         except OSError as error:
