@@ -6,13 +6,14 @@ import math
 import os
 import pathlib
 import urllib.parse
-from typing import TYPE_CHECKING
 
 from daemon.model.canary import CanaryRef
 from daemon.util.parsing import formats
 
-if TYPE_CHECKING:
-    from daemon.settings import Settings
+# ``--help`` needs no settings and no YAML.
+lazy from daemon import settings
+lazy from daemon.kubernetes.transport.kubeconfig import select
+lazy from daemon.settings import Settings
 
 type Commands = argparse._SubParsersAction[argparse.ArgumentParser]  # argparse has no public name for it
 
@@ -72,8 +73,6 @@ def add_all_namespaces(parser: argparse.ArgumentParser) -> None:
 
 def load_settings(options: argparse.Namespace) -> Settings:
     """The configuration file, with the cluster that the arguments select. Raises ConfigurationError."""
-    from daemon import settings  # noqa: PLC0415 - ``--help`` needs no settings
-
     return select_cluster(settings.load(options.config), options)
 
 
@@ -99,8 +98,6 @@ def read_namespace(options: argparse.Namespace, settings: Settings) -> str:
 
 def read_context_namespace(kubeconfig: pathlib.Path | None, context: str | None) -> str:
     """The namespace that kubectl would use. Raises ConfigurationError."""
-    from daemon.kubernetes.transport.kubeconfig import select  # noqa: PLC0415 - ``--help`` needs no YAML
-
     return select(kubeconfig, context).namespace
 
 

@@ -9,6 +9,9 @@ from daemon.cli.output import terminal
 from daemon.cli.words import normalize, split_name
 from daemon.util import errors
 
+# Only the completion needs it.
+lazy from daemon.cli.commands import completion
+
 SUCCESS, FAILURE, USAGE_ERROR, INTERRUPTED = 0, 1, 2, 130
 COMPLETE = "__complete"
 """The command that completion scripts call. Users do not call it, so the parser does not know it."""
@@ -18,8 +21,6 @@ def main(words: Sequence[str] | None = None) -> int:
     """Runs one command. ``words`` are the arguments; default: those of the process."""
     words = sys.argv[1:] if words is None else words
     if words[:1] == [COMPLETE]:
-        from daemon.cli.commands import completion  # noqa: PLC0415 - other commands do not need it
-
         return completion.print_names(words[1:])
     terminal.tolerate_encoding()
     root = parser.build_parser()

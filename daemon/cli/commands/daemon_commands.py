@@ -18,19 +18,20 @@ from daemon.util import errors
 from daemon.util.parsing import yaml_writer
 from daemon.util.parsing.lenient import mapping
 
+# Each command needs only some of these.
+lazy from daemon.app import runtime
+lazy from daemon.cli import chart_values
+lazy from daemon.setup.doctor import analysis, engine, examination
+lazy from daemon.setup.drill import runner
+lazy from daemon.setup.drill.progress import format_result
+
 
 def run_serve(options: argparse.Namespace) -> int:
-    from daemon.app import runtime  # noqa: PLC0415 - the other commands do not need it
-
     return asyncio.run(runtime.run(arguments.load_settings(options)))
 
 
 def run_check_config(options: argparse.Namespace) -> int:
     """Raises ConfigurationError if ``serve`` would not start with this file."""
-    from daemon.app import runtime  # noqa: PLC0415
-    from daemon.cli import chart_values  # noqa: PLC0415
-    from daemon.setup.doctor import analysis, examination  # noqa: PLC0415
-
     path = options.file or options.config
     text = settings.read_file(path) if path else b""
     if (values := chart_values.read(text, str(path))) is not None:
@@ -109,8 +110,6 @@ async def _read_secret(settings: Settings, secret: str) -> str:
 
 
 def run_doctor(options: argparse.Namespace) -> int:
-    from daemon.setup.doctor import engine  # noqa: PLC0415 - the other commands do not need it
-
     files = [path for name in ("paths", *parser.DOCTOR_FILES) for path in getattr(options, name, ())]
     return engine.run(
         arguments.load_settings(options) if files else cluster.load_daemon_settings(options, checks_access=False),
@@ -123,9 +122,6 @@ def run_doctor(options: argparse.Namespace) -> int:
 
 
 def run_drill(options: argparse.Namespace) -> int:
-    from daemon.setup.drill import runner  # noqa: PLC0415
-    from daemon.setup.drill.progress import format_result  # noqa: PLC0415
-
     settings = cluster.load_daemon_settings(options)
     with ProgressLine("Starting the drill") as progress:
         drill_run = runner.run(settings, runner.DrillOptions(

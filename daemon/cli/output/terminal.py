@@ -16,7 +16,13 @@ from contextvars import ContextVar
 from types import TracebackType
 from typing import Any, Self, TextIO
 
+# Its tables would add 10 ms to the start of each command.
+lazy import wcwidth
+
 from daemon.util.parsing import text
+
+# Most calls do not need it.
+lazy from daemon.util.parsing import yaml_writer
 
 _captured: ContextVar[list[str] | None] = ContextVar("captured", default=None)
 _error_prefix = ""
@@ -59,8 +65,6 @@ def print_document(document: Any, output: str, *, table: str) -> None:
     elif output == "json":
         sys.stdout.write(json.dumps(document, indent=2) + "\n")
     elif output == "yaml":
-        from daemon.util.parsing import yaml_writer  # noqa: PLC0415 - most calls do not need it
-
         sys.stdout.write(yaml_writer.dump(document, sort_keys=False))
     else:
         print_text(table)
@@ -135,8 +139,6 @@ def measure(line: str) -> int:
     """The columns that the line takes on a terminal."""
     if line.isascii():
         return len(line)
-    import wcwidth  # noqa: PLC0415 - its tables would add 10 ms to the start of each command
-
     return wcwidth.width(line)
 
 

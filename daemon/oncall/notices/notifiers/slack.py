@@ -9,11 +9,16 @@ import asyncio
 import dataclasses
 import logging
 from collections.abc import Awaitable, Callable, Mapping
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 
 import aiohttp
 import pydantic
 import yarl
+
+# The SDK needs 4 MB, so it is loaded only if Slack is configured.
+lazy from slack_sdk.errors import SlackApiError
+lazy from slack_sdk.web.async_client import AsyncWebClient
+lazy from slack_sdk.web.async_slack_response import AsyncSlackResponse
 
 from daemon.model.notice import ChannelStyle, Notice, NoticeAction, RollbackState
 from daemon.oncall.notices.notifiers import NotifierDependencies, NotifierOptions, Timeout, slack_blocks
@@ -21,10 +26,6 @@ from daemon.settings.fields import Group, HttpUrl, Secret, SecretFile
 from daemon.util import errors
 from daemon.util.http import http_responses
 from daemon.util.parsing.lenient import mapping, sequence
-
-if TYPE_CHECKING:
-    from slack_sdk.errors import SlackApiError
-    from slack_sdk.web.async_slack_response import AsyncSlackResponse
 
 KIND = "slack"
 
@@ -240,8 +241,6 @@ class SlackClient:
         # The SDK writes complete requests to its debug log.
         logger = logging.getLogger(__name__)
         logger.setLevel(logging.WARNING)
-        from slack_sdk.web.async_client import AsyncWebClient  # noqa: PLC0415 - it needs 4 MB, so only if configured
-
         self.api = AsyncWebClient(
             base_url=options.api_url, session=dependencies.session, logger=logger, retry_handlers=[]
         )
@@ -250,8 +249,6 @@ class SlackClient:
 
     async def call(self, method: Callable[..., Awaitable[AsyncSlackResponse]], **arguments: Any) -> AsyncSlackResponse:
         """Raises NotFound if the message does not exist any more, and the errors of ``Notifier``."""
-        from slack_sdk.errors import SlackApiError  # noqa: PLC0415
-
         self.api.token = self._token.read()
         try:
             # The SDK sets no timeout for a session of the caller.
