@@ -7,7 +7,7 @@ import types
 from tests.bench import peers
 from tests.bench.harm import COMPARED, plan_releases
 from tests.bench.harm_table import CONTROLS, table
-from tests.bench.scoreboard.__main__ import Case, run_alone
+from tests.bench.scoreboard.cases import Case, run_alone
 from tests.bench.scoreboard.models import PASSING
 from tests.cluster.scenarios import FAULTS, Scenario
 
