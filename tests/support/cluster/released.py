@@ -1,6 +1,7 @@
 """What earlier releases have left in a cluster: their records, definitions and chart values."""
 
 import datetime
+import json
 import re
 
 import yaml
@@ -8,14 +9,14 @@ import yaml
 from tests.support.cluster.api import ROOT
 
 DATA = ROOT / "tests/data/upgrade"
-PREVIOUS = "b532537d"
+PREVIOUS = "db429898"
 """The release whose values and settings must keep working."""
 STATES = (
     "66a7de6",
     "cb98a9e",
     "1588a0e",
     "0790167",
-    PREVIOUS,
+    "b532537d",
     "d49e397f",
     "b2e2537",
     "29e4866c",
@@ -26,6 +27,7 @@ STATES = (
     "634e5f48",
     "a5eb7e5a",
     "4204b7f1",
+    PREVIOUS,
 )
 """The state of b2e2537 includes what `protect` has left."""
 HOLDS = "29e4866c-holds"
@@ -44,6 +46,15 @@ PROMOTED_WITH_COPIES = "a5eb7e5a-promoted"
 """The same release of a protected service: a record has its history, and both contents have copies."""
 ALL_USERS = "4204b7f1-all-users"
 """In `plain`, a rollback has replaced the canary in an opt-in rule, and in a rule for all users."""
+BORROWED = "db429898-borrowed"
+"""One case in each namespace, with the managers of all fields.
+
+Under Flagger, a strike has set `suspend` in `suspended`, and raised `canaryReadyThreshold` from 75 in `threshold`.
+`frozen` has a freeze, `failed` a rollback that has raised `failedChecks`, and `baking` a bake of an hour.
+The pause of a Rollout is prolonged for a suspicion in `argo`, and for a person in `paused`.
+In `finished`, `pullback finish` has paused the canary's autoscaler.
+"""
+_UID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 
 def read(name):
@@ -61,16 +72,24 @@ async def load_state(http, commit):
     )
     new_uids = {}
     for entry in yaml.load(text, yaml.CSafeLoader)["objects"]:
-        if entry["object"].get("kind") == "ReplicaSet":
-            for owner in entry["object"]["metadata"].get("ownerReferences", ()):
-                owner["uid"] = new_uids.get(owner["uid"], owner["uid"])
-        async with http.post(entry["collection"], json=entry["object"], params={"fieldValidation": "Strict"}) as answer:
-            assert answer.status == 201, await answer.text()
-            created = await answer.json()
-        new_uids[entry["object"]["metadata"].get("uid")] = created["metadata"]["uid"]
-        if status := entry["object"].get("status"):
-            path = f"{entry['collection']}/{created['metadata']['name']}/status"
-            async with http.put(
-                path, json=created | {"status": status}, params={"fieldValidation": "Strict"}
-            ) as answer:
-                assert answer.status == 200, await answer.text()
+        recorded = json.loads(_UID.sub(lambda uid: new_uids.get(uid[0], uid[0]), json.dumps(entry["object"])))
+        new_uids[recorded["metadata"].get("uid")] = await _create(http, entry["collection"], recorded)
+
+
+async def _create(http, collection, recorded):
+    """Returns the new UID of the object."""
+    strict = {"fieldValidation": "Strict"}
+    managers = recorded["metadata"].pop("managedFields", None)
+    path = f"{collection}/{recorded['metadata']['name']}"
+    async with http.post(collection, json=recorded, params=strict) as answer:
+        assert answer.status == 201, await answer.text()
+        created = await answer.json()
+    if status := recorded.get("status"):
+        async with http.put(f"{path}/status", json=created | {"status": status}, params=strict) as answer:
+            assert answer.status == 200, await answer.text()
+    if managers:
+        # The two writes above have made this client the manager of every field.
+        patch = {"metadata": {"managedFields": managers}}
+        async with http.patch(path, json=patch, headers={"Content-Type": "application/merge-patch+json"}) as answer:
+            assert answer.status == 200, await answer.text()
+    return created["metadata"]["uid"]

@@ -124,7 +124,7 @@ detection:
   warm_up_tolerance: 0.02
 evidence:
   log_bytes: 32768
-  log_lines: 200
+  log_lines: 0
   max_pods: 5
   redact: []
   timeout: 15s
