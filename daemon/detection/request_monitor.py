@@ -164,6 +164,11 @@ class RequestMonitor:
         measured = self._measured.get(canary.ref)
         return measured if measured is not None and measured.release == canary.release else None
 
+    def _find_last(self, canary: Canary) -> Followed | None:
+        """The measurement of the canary's release, also shortly after its end."""
+        measured = self._measured.get(canary.ref) or self._ended.get(canary.ref)
+        return measured if measured is not None and measured.release == canary.release else None
+
     def _find_analysed(self, canary: Canary) -> Followed | None:
         measured = self._find(canary)
         return measured if measured is not None and measured.is_analysed else None
@@ -175,8 +180,13 @@ class RequestMonitor:
 
     def totals(self, canary: Canary) -> tuple[RequestCounters, RequestCounters] | None:
         """All requests of canary and stable that this replica has counted. Those of the bake are the canary's."""
-        measured = self._measured.get(canary.ref) or self._ended.get(canary.ref)
-        return measured.totals if measured is not None and measured.release == canary.release else None
+        measured = self._find_last(canary)
+        return measured.totals if measured is not None else None
+
+    def lost_share(self, canary: Canary) -> float:
+        """The part of its requests that the canary last failed to answer well. 0 if this replica does not know."""
+        measured = self._find_last(canary)
+        return measured.state.lost_share if measured is not None else 0.0
 
     def limits(self, canary: Canary) -> DetectionLimits:
         """An undo takes back whatever the stable version has changed."""

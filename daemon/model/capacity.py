@@ -14,6 +14,10 @@ from daemon.model.weights import FULL_PERCENT, exceeds
 
 _HEADROOM = 4 / 3
 """A pod can take this multiple of its load, because by default every rolling update takes a quarter of the pods."""
+MOST = 0.5
+"""A canary that answers fewer than this part of its requests well adds no capacity."""
+_NEARLY_ALL = 0.85
+"""Even a far overloaded stable serves users better than a canary that fails more than this part of its requests."""
 
 
 def can_strike(canary: Canary, stable: Workload | None, weight: float, weights: Iterable[WeightRecord]) -> bool:
@@ -49,6 +53,18 @@ def can_step_back(canary: Canary, step_weight: float) -> bool:
         stable = dataclasses.replace(stable, ready_replicas=min(stable.ready_replicas, staying_pods))
     awaited_pods = math.floor(stable.replicas * (FULL_PERCENT - step_weight) / FULL_PERCENT)
     return _count_ready(stable) >= awaited_pods and _can_stable_bear(stable, stable.replicas, weight, step_weight)
+
+
+def count_needed_pods(stable: Workload, lost_share: float, *, at_least: int) -> int:
+    """How many pods an aborted canary without a router must keep, so that the pods of both versions bear the load.
+
+    ``lost_share`` is the part of its requests that the canary fails to answer well. If that is most of them, it keeps
+    no pod, not even ``at_least``. A stable with less than half of its pods could lose as many by overload.
+    """
+    ready = _count_ready(stable)
+    if lost_share > (MOST if 2 * ready >= stable.replicas else _NEARLY_ALL):
+        return 0
+    return max(at_least, math.ceil(stable.replicas / _HEADROOM) - ready)
 
 
 def find_bearable_weight(workload: Workload | None, earlier_pods: int, earlier_weight: float) -> float:

@@ -20,6 +20,8 @@ from tests.cluster.target import ClusterError, named_target
 
 ATTEMPTS = 3
 COMPARED = ("pullback-flagger", "flagger-fastest", "pullback-argo", "argo-fastest", "argo-tolerant")
+COMPARED += ("pullback-replicas", "replicas-fastest")
+REPLICAS_WITHOUT_ROUTER = 3
 
 
 def report(text):
@@ -46,6 +48,8 @@ async def release(runner, behavior, column):
     else:
         controller, controller_type = column.partition("-")[2], None
     scenario = Scenario(behavior, controller)
+    if controller == "replicas":
+        scenario = Scenario(behavior, controller, REPLICAS_WITHOUT_ROUTER, starts_slowly=True)
     for invalid_attempts in range(ATTEMPTS):
         outcome = await runner.run(scenario, controller_type=controller_type, past_promotion=True)
         if not isinstance(outcome, Exception) and not outcome.overloaded and (outcome.of_canary or scenario.healthy):

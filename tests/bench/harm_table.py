@@ -11,6 +11,8 @@ TITLES = {
     "flagger-fastest": "Flagger, fastest",
     "argo-fastest": "Argo Rollouts, fastest",
     "argo-tolerant": "Argo Rollouts, tolerant",
+    "pullback-replicas": "Pullback without a router",
+    "replicas-fastest": "Argo Rollouts without a router, fastest",
     "flagger-tutorial": "Flagger, tutorial",
     "argo-tutorial": "Argo Rollouts, tutorial",
 }
@@ -48,6 +50,13 @@ def sum_rounds(runs):
     return [sum(counts) for counts in counts_by_round.values() if len(counts) == len(SUMMED_FAULTS)]
 
 
+def describe_ratio(column, medians):
+    """A canary without a router has another share and other pods, so it has its own peers."""
+    alike = (other for other in medians if ("replicas" in other) == ("replicas" in column))
+    best = min((medians[other] for other in alike if not other.startswith("pullback")), default=0)
+    return f"{medians[column] / best:.2f}" if best else "no peer"
+
+
 def wrong_aborts(runs):
     healthy = [run for run in runs if run["behavior"] in CONTROLS]
     return f"{sum(not run['promoted'] for run in healthy)} of {len(healthy)}"
@@ -64,9 +73,7 @@ def table(columns, releases, repeats):
     rows.append(["sum of a round, without checkout", *(describe_spread(counts, repeats) for counts in sums.values())])
     if all(sums.values()):
         medians = {column: statistics.median(counts) for column, counts in sums.items()}
-        of_peers = [median for column, median in medians.items() if not column.startswith("pullback")]
-        if best := min(of_peers, default=0):
-            rows.append(["ratio to the best peer", *(f"{median / best:.2f}" for median in medians.values())])
+        rows.append(["ratio to the best peer", *(describe_ratio(column, medians) for column in columns)])
     rows.append(["wrong aborts of healthy releases", *map(wrong_aborts, runs_by_column.values())])
     invalid_attempts = (sum(run["invalid_attempts"] for run in runs) for runs in runs_by_column.values())
     rows.append(["invalid attempts that were repeated", *map(str, invalid_attempts)])

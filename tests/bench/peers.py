@@ -9,6 +9,7 @@ from tests.cluster.scenarios import STEPS
 
 MAX_P99_SECONDS = 0.5
 LATENCY_WINDOW = 5
+TOTAL, DURATION = "traefik_service_requests_total", "traefik_service_request_duration_seconds"
 
 
 @dataclass(frozen=True)
@@ -45,34 +46,49 @@ class Setting:
         return (0, 1) if check == "silence" else (self.delay, self.failed_checks)
 
 
+def _count_added(metric, labels, *, seconds):
+    """Unlike rate(), this counts the first failure, which creates its series."""
+    series = f"{metric}{{{labels}}}"
+    return f"(sum(({series} - {series} offset {seconds}s) or {series}) or vector(0))"
+
+
+def _count_failed(service, *, seconds):
+    return _count_added(TOTAL, f'{service},code=~"5..|499"', seconds=seconds)
+
+
+def _find_mean(service):
+    seconds, requests = (
+        _count_added(f"{DURATION}_{part}", service, seconds=LATENCY_WINDOW) for part in ("sum", "count")
+    )
+    return f"{seconds} / {requests}"
+
+
+def checks_of_service(namespace, name, setting):
+    """As ``checks``, for one Service with both versions."""
+    service = f'service="{namespace}-{name}-80@kubernetescrd"'
+    return {
+        "errors": (_count_failed(service, seconds=setting.window), setting.excess - 1),
+        "latency": (f"({_find_mean(service)}) >= 0 or vector(0)", setting.slow_seconds),
+    }
+
+
 def checks(namespace, name, stable_role, setting):
     """The query and the highest good value of each check."""
     canary, stable = (f'service="{namespace}-{name}-{role}-80@kubernetescrd"' for role in ("canary", stable_role))
-    total, duration = "traefik_service_requests_total", "traefik_service_request_duration_seconds"
     if not setting.tuned:
         window = f"[{setting.window}s]"
-        success = f'sum(rate({total}{{{canary},code!~"5.."}}{window})) / sum(rate({total}{{{canary}}}{window}))'
-        latency = f"histogram_quantile(0.99, sum by (le) (rate({duration}_bucket{{{canary}}}{window})))"
+        success = f'sum(rate({TOTAL}{{{canary},code!~"5.."}}{window})) / sum(rate({TOTAL}{{{canary}}}{window}))'
+        latency = f"histogram_quantile(0.99, sum by (le) (rate({DURATION}_bucket{{{canary}}}{window})))"
         return {"errors": (f"1 - {success}", 1 - setting.min_success), "latency": (latency, MAX_P99_SECONDS)}
 
-    def added(metric, labels, seconds=setting.window):
-        """Unlike rate(), this counts the first failure, which creates its series."""
-        series = f"{metric}{{{labels}}}"
-        return f"(sum(({series} - {series} offset {seconds}s) or {series}) or vector(0))"
-
-    def failed(service):
-        return added(total, f'{service},code=~"5..|499"')
-
-    def mean(service):
-        seconds, requests = (added(f"{duration}_{part}", service, LATENCY_WINDOW) for part in ("sum", "count"))
-        return f"{seconds} / {requests}"
-
-    explained = f"2 * {added(total, canary)} * {failed(stable)} / {added(total, stable)}"
+    added = functools.partial(_count_added, TOTAL, seconds=setting.window)
+    failed = functools.partial(_count_failed, seconds=setting.window)
+    explained = f"2 * {added(canary)} * {failed(stable)} / {added(stable)}"
     # Traefik does not count its 503 for a Service without ready pods in the series of that Service.
-    silence = f"sum({total}{{{canary}}}) == bool sum({total}{{{canary}}} offset {setting.deadline}s)"
+    silence = f"sum({TOTAL}{{{canary}}}) == bool sum({TOTAL}{{{canary}}} offset {setting.deadline}s)"
     return {
         "errors": (f"({failed(canary)} - {explained}) >= 0 or vector(0)", setting.excess - 1),
-        "latency": (f"({mean(canary)} - {mean(stable)}) >= 0 or vector(0)", setting.slow_seconds),
+        "latency": (f"({_find_mean(canary)} - {_find_mean(stable)}) >= 0 or vector(0)", setting.slow_seconds),
         "silence": (f"{silence} or vector(0)", 0),
     }
 
@@ -144,8 +160,21 @@ class ArgoAlone(controllers.Argo):
         ]
 
 
+class ArgoAloneWithoutRouter(controllers.ArgoWithoutRouter, ArgoAlone):
+    """Traefik counts both versions together, so each check compares the service with a fixed value."""
+
+    def strategy(self):
+        return super().strategy() | {"analysis": ArgoAlone.strategy(self)["analysis"]}
+
+    def objects(self):
+        queries = checks_of_service(self.api.namespace, self.name, self.setting)
+        metrics = [self.metric(check, query, limit) for check, (query, limit) in queries.items()]
+        template = resource(controllers.ARGO, "AnalysisTemplate", self.name, spec={"metrics": metrics})
+        return [template, *super().objects()]
+
+
 def controller_type(controller, setting, prometheus):
-    kind = {"flagger": FlaggerAlone, "argo": ArgoAlone}[controller]
+    kind = {"flagger": FlaggerAlone, "argo": ArgoAlone, "replicas": ArgoAloneWithoutRouter}[controller]
     return functools.partial(kind, setting=setting, prometheus=prometheus)
 
 
@@ -154,6 +183,9 @@ def controller_type(controller, setting, prometheus):
 SETTINGS = {
     "flagger-fastest": Setting(10, 10, 1, 20, excess=3, checks_unready_canary=True),
     "argo-fastest": Setting(1, 10, 1, 20, excess=3),
+    # Both versions together have 0.75 ordinary failures in a window, and six in 1 of 8,000. A third of the requests
+    # with 2 seconds more gives a mean of 0.7.
+    "replicas-fastest": Setting(1, 10, 1, None, excess=6, slow_seconds=0.7),
     # The result of `tests.bench.scoreboard.peer_search`: it aborts as few healthy releases as Pullback does.
     "argo-tolerant": Setting(1, 30, 1, 20, excess=19, slow_seconds=2.5),
     # "Traefik Canary Deployments" in the documentation of Flagger, with its built-in queries.

@@ -269,9 +269,28 @@ BY_BEHAVIOR = {
 }
 
 
+def loses_its_users_at_once(outcome):
+    """Invariant 32. Stable's replacements are not ready yet, and the canary adds no capacity."""
+    yield from rolled_back(outcome)
+    if outcome.rolled_back_at and outcome.of_canary[-1].sent > outcome.rolled_back_at + AT_ONCE_SECONDS:
+        yield f"no request to the canary later than {AT_ONCE_SECONDS} s after the rollback"
+
+
+def keeps_its_capacity(outcome):
+    """Only a pod of runtime `limited` with too many requests answers 503."""
+    yield from rolled_back(outcome)
+    if any(answer.status == 503 for answer in outcome.failures):
+        yield "no request fails by overload"
+
+
 def missed_targets(outcome):
     if outcome.overloaded:
         return ["overloaded: requests to stable failed too, so this run shows nothing; lower CLUSTER_RELEASES"]
     if not outcome.of_canary:
         return ["the new version gets traffic"]
-    return list(BY_BEHAVIOR[outcome.scenario.behavior](outcome))
+    scenario = outcome.scenario
+    if scenario.controller == "replicas" and scenario.runtime == "limited":
+        return list(keeps_its_capacity(outcome))
+    if scenario.controller == "replicas" and scenario.starts_slowly:
+        return list(ships(outcome) if scenario.healthy else loses_its_users_at_once(outcome))
+    return list(BY_BEHAVIOR[scenario.behavior](outcome))

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from tests.cluster.scenarios import NEW, ORDINARY_START_SECONDS, REQUESTS_BEFORE_FAULT, STABLE
+from tests.cluster.scenarios import NEW, ORDINARY_START_SECONDS, REQUESTS_BEFORE_FAULT, SLOW_START_SECONDS, STABLE
 
 TRAEFIK, ISTIO = "traefik.io/v1alpha1", "networking.istio.io/v1"
 GATEWAY_API = "gateway.networking.k8s.io/v1"
@@ -70,6 +70,8 @@ def pod_template(release, app, scenario, image, version):
         container["resources"]["limits"]["cpu"] = "300m"
     if scenario.runtime in {"jvm", "limited"}:
         container["livenessProbe"]["initialDelaySeconds"] = 60
+    if scenario.starts_slowly:
+        container["readinessProbe"]["initialDelaySeconds"] = SLOW_START_SECONDS
     if scenario.has_ordinary_pace and version == NEW:
         container["readinessProbe"]["initialDelaySeconds"] = ORDINARY_START_SECONDS
     return {

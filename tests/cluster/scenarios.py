@@ -29,6 +29,7 @@ STABLE, NEW = "v1", "v2"
 STEPS, STEP_SECONDS = (20, 30, 50), 30
 # The pace of most teams: the default interval of Flagger, a small first weight, and pods that start slowly.
 ORDINARY_STEPS, ORDINARY_STEP_SECONDS, ORDINARY_START_SECONDS = (5, 25, 50), 60, 70
+SLOW_START_SECONDS = 30
 REQUESTS_PER_SECOND = 25
 REQUESTS_BEFORE_FAULT = 40
 DISTURBANCE_AFTER_SECONDS = 15
@@ -60,6 +61,8 @@ class Scenario:
     has_ordinary_pace: bool = False
     has_replicas: bool = False
     """The manifest has `replicas`, so its pods start before Flagger notices them."""
+    starts_slowly: bool = False
+    """The pods of both versions need half a minute until they are ready."""
 
     def __str__(self):
         marks = {
@@ -72,6 +75,7 @@ class Scenario:
             "sudden": self.is_sudden,
             "ordinary": self.has_ordinary_pace,
             "early": self.has_replicas,
+            "slowstart": self.starts_slowly,
             "light": self.rate == LIGHT_RATE,
         }
         return "-".join([self.behavior, self.controller, f"{self.pods}pod", *filter(marks.get, marks)])

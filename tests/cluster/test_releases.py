@@ -116,6 +116,23 @@ def test_an_outage_ends_although_clients_repeat_their_requests(outcome):
     assert not missed_targets(outcome), str(outcome)
 
 
+@each(
+    [
+        Scenario("slow", "replicas", 2, starts_slowly=True),
+        Scenario("slow", "replicas", 3, runtime="no-metrics", starts_slowly=True),
+        Scenario("ejected", "replicas", 3, starts_slowly=True),
+        Scenario("hang", "replicas", 2, starts_slowly=True),
+        Scenario("closed", "replicas", 3, starts_slowly=True),
+        Scenario("crash", "replicas", 3, starts_slowly=True),
+        Scenario("deadlock", "replicas", 3, has_slow_probes=True, starts_slowly=True),
+        Scenario("errors", "replicas", 3, runtime="limited"),
+        Scenario("undisturbed", "replicas", 3, starts_slowly=True),
+    ]
+)
+def test_without_a_router_the_canary_keeps_only_the_pods_that_users_need(outcome):
+    assert not missed_targets(outcome), str(outcome)
+
+
 @each([Scenario("blip", "argo-dynamic", 6, runtime="limited", rate=30)])
 def test_a_strike_takes_no_capacity(outcome):
     assert not missed_targets(outcome), str(outcome)

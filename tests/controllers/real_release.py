@@ -248,7 +248,8 @@ class RealRelease:
             for pod in self.of_kind("Pod"):
                 is_ready = self.broken.isdisjoint({traffic_observer.version_of(pod), pod["metadata"]["name"]})
                 if traffic_observer.is_ready(pod) is not is_ready and (self.starts_pods or not is_ready):
-                    status = {"phase": "Running", "conditions": [{"type": "Ready", "status": str(is_ready)}]}
+                    ready = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": f"{now():%FT%TZ}"}
+                    status = {"phase": "Running", "conditions": [ready]}
                     path = f"{collection('Pod').format(self.namespace)}/{pod['metadata']['name']}/status"
                     async with self.setup.http.patch(path, json={"status": status}, headers=headers) as response:
                         assert response.status in {200, 404}, await response.text()

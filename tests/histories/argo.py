@@ -20,18 +20,18 @@ _SCALE_DOWN_SECONDS, _STEP_SECONDS = 30, 20
 
 
 @functools.cache
-def _recorded(mark):
+def _recorded(mark, router):
     objects = controller_recordings.objects_at(
-        "promotion-argo-istio" if mark == "promoted" else "rollback-argo-istio", mark
+        f"{'promotion' if mark == 'promoted' else 'rollback'}-argo-{router}", mark
     )
     status = objects[f"Rollout/{NAME}"]["status"]
     text = json.dumps(objects).replace(status["currentPodHash"], "hash-v2").replace(status["stableRS"], "hash-v1")
     return text.replace('"shop"', '"NAMESPACE"')
 
 
-def recorded(mark, key, namespace, version="v2", stable="v1"):
+def recorded(mark, key, namespace, version="v2", stable="v1", *, router="istio"):
     """The object of the recording, with these versions in the place of the new and the stable one."""
-    text = re.sub(r"(?<=[-:])v[12]", lambda found: version if found[0] == "v2" else stable, _recorded(mark))
+    text = re.sub(r"(?<=[-:])v[12]", lambda found: version if found[0] == "v2" else stable, _recorded(mark, router))
     document = json.loads(text.replace("NAMESPACE", namespace))[key]
     kept = ("name", "namespace", "labels", "ownerReferences")
     return document | {"metadata": {name: value for name, value in document["metadata"].items() if name in kept}}

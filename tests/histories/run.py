@@ -32,6 +32,7 @@ from tests.histories.applications import (
 )
 from tests.histories.clocks import WrongClock
 from tests.histories.history import History
+from tests.histories.no_router import ROLLOUTS_WITHOUT_ROUTER, NoRouterHistory
 from tests.histories.pipelines import PipelineHistory
 from tests.histories.replicas import Replicas
 from tests.histories.services import SERVICES, ServiceHistory
@@ -57,6 +58,7 @@ def run_seed(seed):
     with tempfile.TemporaryDirectory(prefix="pullback-histories-") as folder:
         try:
             runs = (HISTORIES, Run), (PIPELINES, PipelineRun), (len(SERVICES), ServiceRun)
+            runs += ((ROLLOUTS_WITHOUT_ROUTER, NoRouterRun),)
             return [failure for run in runs for failure in simulate(seed, Path(folder), *run)]
         except Exception as error:  # noqa: BLE001 - reported with its seed; the other seeds still run
             return [Failure("the run", [repr(error)], traceback.format_exc().splitlines())]
@@ -232,6 +234,15 @@ class ServiceRun(Run):
     def create_history(self, number, namespace):
         layout, is_protected = SERVICES[number]
         return ServiceHistory(self, namespace, layout, is_protected=is_protected)
+
+
+class NoRouterRun(Run):
+    """Rollouts whose pods share one Service."""
+
+    WATCHED = (ROLLBACKS, ROLLOUTS, REPLICA_SETS)
+
+    def create_history(self, _number, namespace):
+        return NoRouterHistory(self, namespace)
 
 
 def _trace(writes):

@@ -13,7 +13,7 @@ import types
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from daemon.detection.policy import lost_sight, probation
+from daemon.detection.policy import lost_answers, lost_sight, probation
 from daemon.detection.policy import replacement as _replacement
 from daemon.detection.policy.pods import first_crash
 from daemon.detection.policy.pods.baseline import find_dying_pods
@@ -152,6 +152,9 @@ class ReleaseState:
     serving: first_crash.ServingPods = dataclasses.field(default_factory=first_crash.ServingPods)
     measured: frozenset[Source] = frozenset()
     """The sources that have measured the service. They outlast the release, so the protection check stores them."""
+    shortfall: lost_answers.Shortfall = dataclasses.field(default_factory=lost_answers.Shortfall)
+    lost_share: float = 0.0
+    """The part of its requests that the canary did not answer well at the last verdict of its analysis."""
 
     @property
     def memory(self) -> ReleaseMemory:
@@ -298,7 +301,8 @@ def add(state: ReleaseState, sample: Sample, limits: DetectionLimits, at: dateti
             split=interval.split,
             pod_seconds=interval.pod_seconds,
         )
-        state = dataclasses.replace(state, requests=requests)
+        shortfall = state.shortfall.add(interval.canary, interval.stable, interval.seconds)
+        state = dataclasses.replace(state, requests=requests, shortfall=shortfall)
     for reading in sample.readings:
         state = _add_reading(state, reading, limits, at)
         state = state.see(lost_sight.expect_requests(state.memory, reading, state.share, at))
@@ -459,7 +463,8 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
         dataclasses.replace(verdict, memory=memory), requests, is_resumed=situation.is_resumed
     )
     verdict = lost_sight.apply(neighbors.apply(analysis.apply(verdict)))
-    return dataclasses.replace(state, verdict=verdict, pods=pods)
+    lost_share = lost_answers.find_lost_share(state.shortfall, memory)
+    return dataclasses.replace(state, verdict=verdict, pods=pods, lost_share=lost_share)
 
 
 def _observe_pods(state: ReleaseState, situation: Situation, *, has_traffic: bool) -> PodHistory:

@@ -188,7 +188,10 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     analysis = find_analysis(record, facts.revisions)
     title, step = f"{version} is being rolled back", advice.DEPLOY_FIX
     is_under_way = find_state(record) is RollbackState.IN_PROGRESS
-    if is_under_way:
+    if is_under_way and weight and canary.has_controller and not canary.has_router:
+        users = f"Without a router, the pods of the canary still get {weight:g}% of the requests."
+        step = Advice("Wait. They are removed as soon as stable can carry their load. Then deploy a corrected version.")
+    elif is_under_way:
         users = "The rollback has begun." if weight == 0 else "The canary is not at 0% yet."
         step = Advice("Wait while Pullback sets the canary to 0%. Then deploy a corrected version.")
     elif weight:

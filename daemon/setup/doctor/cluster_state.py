@@ -80,7 +80,7 @@ _PERMISSIONS = (
     Permission("apps", "replicasets", ("list", "watch"), "ready pods of each version of a Rollout"),
     Permission("apps", "deployments", _READ, "versions and ready pods"),
     Permission("apps", "deployments/scale", ("patch",), "cleanup"),
-    Permission("apps", "replicasets/scale", ("patch",), "cleanup of a Rollout in an outage"),
+    Permission("apps", "replicasets/scale", ("patch",), "pods of a Rollout without a router or in an outage"),
     Permission("pullback.dev", "rollbacks", (*_READ, "create", "delete"), "rollbacks"),
     Permission("pullback.dev", "rollbacks/status", ("patch",), "rollbacks"),
     Permission("pullback.dev", "canaryrevisions", (*_READ, "create", "patch", "delete"), "soak times and gates"),

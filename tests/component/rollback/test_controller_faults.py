@@ -19,39 +19,12 @@ from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES
 from tests.support.cluster.controller_recordings import objects_at
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.cluster.daemon_with_flagger import get_canary, run_with_flagger
-
-COLLECTIONS = {"Rollout": ROLLOUTS, "ReplicaSet": "/apis/apps/v1/namespaces/{}/replicasets", "VirtualService": ROUTES}
+from tests.support.cluster.recorded_rollouts import COLLECTIONS, fire, load
 
 
 @pytest.fixture
 def cluster(emulator, tmp_path):
     return Cluster(emulator.kubeconfig(tmp_path / "kubeconfig"), emulator.url, emulator)
-
-
-async def load(setup, recording, mark="released", *, kinds=tuple(COLLECTIONS), exists=False):
-    """Writes the objects as they were at a mark."""
-    for kind in kinds:
-        for one in (one for one in objects_at(recording, mark).values() if one["kind"] == kind):
-            name = one["metadata"]["name"]
-            metadata = {field: one["metadata"].get(field, {}) for field in ("name", "labels", "annotations")}
-            if kind == "ReplicaSet":
-                uid = (await setup.get(ROLLOUTS, "cart"))["metadata"]["uid"]
-                metadata["ownerReferences"] = [one["metadata"]["ownerReferences"][0] | {"uid": uid}]
-            if exists:
-                await setup.merge(COLLECTIONS[kind], name, {"spec": one["spec"]})
-            else:
-                await setup.create(COLLECTIONS[kind], one | {"metadata": metadata})
-            if "status" in one:
-                before = (await setup.get(COLLECTIONS[kind], name)).get("status", {})
-                await setup.merge(
-                    COLLECTIONS[kind], f"{name}/status", {"status": dict.fromkeys(before) | one["status"]}
-                )
-
-
-async def fire(daemon, setup, name="cart", **fields):
-    """The alert starts in the future, so that it is newer than the recording on every machine."""
-    alert = builders.alert(setup.namespace, name, starts_at="2099-01-01T00:00:00Z", **fields)
-    return (await daemon.alert(builders.webhook(alert)))[1]["alerts"][0]
 
 
 async def test_the_route_is_written_after_the_abort(cluster, setup, tmp_path):

@@ -43,6 +43,8 @@ class Argo:
         ((kind, strategy),) = self._plan.strategy.items()
         if kind == "blueGreen":
             services, routing = {"activeService": NAME, "previewService": drivers.CANARY}, {}
+        elif self._plan.lost_share is not None:
+            services, routing = {}, {}
         else:
             services = {"stableService": drivers.STABLE, "canaryService": drivers.CANARY}
             istio = {"virtualService": {"name": NAME, "routes": [MAIN_RULE]}}
@@ -78,6 +80,8 @@ class Argo:
         return End.PROMOTED if self._status["stableRS"] != self._first_hash else None
 
     def shares(self):
+        if self._plan.lost_share is not None:
+            return {}
         if "canary" in self._plan.strategy:
             return shares_by_rule(self._objects[drivers.ROUTE])
         rules = {MAIN_RULE: f"Service/{NAME}", "preview": f"Service/{drivers.CANARY}"}

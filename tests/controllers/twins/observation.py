@@ -46,6 +46,8 @@ class Observation:
     loads: list[Load] = dataclasses.field(default_factory=list)
     pods_gone_at: float = math.inf
     """When an aborted release had no pods of the new version left."""
+    fewest_ready_pods: float = math.inf
+    """Of both versions together, from the abort until then."""
     last_step: int = -1
     doomed_at: float | None = None
     """When the check began that is going to fail."""
@@ -120,6 +122,18 @@ def find_violations(alone, twin, interval, resting_seconds=0.0):
         delay = twin.seconds_to_removal() - alone.seconds_to_removal()
         if delay > interval + resting_seconds or twin.seconds_to_removal() > _LONGEST_OUTAGE_SECONDS:
             yield f"the pods of the failed version are gone {delay:.0f} s later"
+
+
+def find_removal_faults(alone, twin, plan):
+    """Invariants 20 and 32 after an abort without a router."""
+    seconds, seconds_alone = (seen.pods_gone_at - seen.ended_at for seen in (twin, alone))
+    fails_most = plan.lost_share > 0.5
+    has_half = plan.strategy["canary"]["steps"][0]["setWeight"] <= 50
+    if seconds > LASTING_SECONDS + (0 if fails_most and has_half else seconds_alone):
+        yield f"the pods of the failed version are gone after {seconds:.0f} s, and alone after {seconds_alone:.0f} s"
+    needed = min(alone.fewest_ready_pods, math.ceil(plan.replicas / (2 if fails_most else _HEADROOM)))
+    if twin.fewest_ready_pods < needed:
+        yield f"only {twin.fewest_ready_pods} pods are ready, but users need {needed}"
 
 
 def _find_overloads(alone, twin):

@@ -23,6 +23,8 @@ class Plan:
     """Of the Rollout."""
     pod_start_seconds: float = 1.5
     """A step that starts a pod lasts this long, so that a restriction can begin in it."""
+    lost_share: float | None = None
+    """Only without a router: the part of its requests that the canary fails. A person aborts it in its last step."""
 
     @property
     def controller(self):
@@ -67,6 +69,11 @@ def _blue_green(before, after):
 def _dynamic_scale(name, end, *steps):
     """Stable shrinks with its weight. Its pods start so slowly that a lack of them lasts."""
     return Plan(name, end, len(steps), _canary(*steps, dynamicStableScale=True), replicas=6, pod_start_seconds=5)
+
+
+def _without_router(name, replicas, weight, lost_share, **fields):
+    strategy = _canary(weight, _MANUAL_PAUSE, **fields)
+    return Plan(name, End.ABORTED, 2, strategy, replicas=replicas, pod_start_seconds=10, lost_share=lost_share)
 
 
 def _flagger(metric=PASSING, gates=None, **analysis):
@@ -118,3 +125,13 @@ PLANS = (
     Plan("flagger-ab-failing", End.ABORTED, 3, _flagger(FAILING, iterations=2, match=_STAFF)),
 )
 TWINS = tuple(Twin(plan, kind, step) for plan in PLANS for kind in RESTRICTIONS for step in range(plan.steps))
+REMOVALS = tuple(
+    Twin(plan, "rollback", 1)
+    for plan in (
+        _without_router("argo-no-router-all-fail", 2, 50, 1.0),
+        _without_router("argo-no-router-most-fail", 6, 50, 0.6),
+        _without_router("argo-no-router-few-fail", 3, 34, 0.01),
+        _without_router("argo-no-router-spare-pod", 4, 50, 0.01, maxUnavailable=0),
+        _without_router("argo-no-router-small-stable", 10, 90, 0.6),
+    )
+)

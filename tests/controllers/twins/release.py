@@ -10,6 +10,7 @@ from tests.controllers import drivers
 from tests.controllers.real_release import NAME, api_version, collection, now
 from tests.controllers.twins import controllers, team
 from tests.controllers.twins.observation import End, Load, Observation, Split
+from tests.controllers.twins.plans import RESTRICTIONS
 from tests.support.cluster import controller_recordings
 from tests.support.cluster.canary_setup import CanarySetup
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, SUSPECT
@@ -36,7 +37,7 @@ class TwinRelease:
         self._deployed_at = time.monotonic()
         await self._patch(self._controller.workload, spec={"template": drivers.template("v2")})
         async with asyncio.TaskGroup() as group:
-            acts = [group.create_task(act) for act in (self._restrict(), self._pause_as_person())]
+            acts = [group.create_task(act) for act in (self._restrict(), self._pause_as_person(), self._abort())]
             await self._until(self._is_over)
             for act in acts:
                 act.cancel()
@@ -66,6 +67,9 @@ class TwinRelease:
             self._events.append((now(), type_, document))
         if self._deployed_at is not None and self.observation.end is End.WAITING:
             self._observe()
+        if self.observation.end is End.ABORTED and self.observation.pods_gone_at == math.inf:
+            ready = sum(self._count_pods(version, "readyReplicas") for version in ("v1", "v2"))
+            self.observation.fewest_ready_pods = min(self.observation.fewest_ready_pods, ready)
         self._has_news.set()
 
     def _count_runs(self):
@@ -168,7 +172,7 @@ class TwinRelease:
         await self._until_controller_rests()
 
     async def _restrict(self):
-        if not self.twin.restriction:
+        if self.twin.restriction not in RESTRICTIONS:
             return
         await self._until(lambda: self.observation.last_step >= self.twin.step)
         self.observation.restricted_at = self._seconds()
@@ -192,6 +196,20 @@ class TwinRelease:
             await self._until(lambda: self.observation.last_step >= self.twin.plan.person_pauses_at)
             await self._until_controller_rests()
             await self._patch(self._controller.key, spec={"paused": True})
+
+    async def _abort(self):
+        """A person stops a Rollout without a router: alone with the controller's abort, and else with Pullback."""
+        if self.twin.plan.lost_share is None:
+            return
+        await self._until(lambda: self.observation.last_step >= self.twin.plan.steps - 1)
+        await self._until_controller_rests()
+        if not self.twin.restriction:
+            await self._setup.merge(collection("Rollout"), f"{NAME}/status", {"status": {"abort": True}})
+            return
+        self._stage.verdicts.lost_shares[self.namespace] = self.twin.plan.lost_share
+        record = {"apiVersion": api_version("Rollback"), "kind": "Rollback", "metadata": {"name": "by-hand"}}
+        spec = {"canaryRef": {"name": NAME}, "reason": "errors"}
+        await self._setup.create(collection("Rollback"), record | {"spec": spec})
 
     async def _patch(self, key, **body):
         kind, name = key.split("/")

@@ -10,7 +10,7 @@ import pytest
 
 from daemon.server.authentication import webhook_password
 from daemon.setup.protect import webhooks
-from tests.controllers.real_release import cancel_all, collection, process
+from tests.controllers.real_release import cancel_all, collection, now, process
 from tests.controllers.twins import controllers
 from tests.controllers.twins.plans import Twin
 from tests.controllers.twins.release import TwinRelease
@@ -54,7 +54,7 @@ class Stage:
             async with places[twin.plan.controller]:
                 await self._take_turn()
                 observation = await release.run()
-            if os.environ.get("RECORD_CONTROLLERS") and not twin.restriction:
+            if os.environ.get("RECORD_CONTROLLERS") and not twin.restriction and twin.plan.lost_share is None:
                 release.save()
             del self._releases[str(twin)]
             return observation
@@ -118,7 +118,8 @@ class Stage:
     async def _start_pod(self, metadata):
         if release := self._releases.get(metadata["namespace"]):
             await asyncio.sleep(release.twin.plan.pod_start_seconds)
-        status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+        ready = {"type": "Ready", "status": "True", "lastTransitionTime": f"{now():%FT%TZ}"}
+        status = {"phase": "Running", "conditions": [ready]}
         path = f"{collection('Pod').format(metadata['namespace'])}/{metadata['name']}/status"
         headers = {"Content-Type": "application/merge-patch+json"}
         async with self.http.patch(path, json={"status": status}, headers=headers) as response:

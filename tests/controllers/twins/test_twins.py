@@ -8,8 +8,8 @@ import asyncio
 import pytest
 
 from tests.controllers.twins import controllers
-from tests.controllers.twins.observation import LASTING_SECONDS, End, find_violations
-from tests.controllers.twins.plans import PLANS, TWINS, Twin
+from tests.controllers.twins.observation import LASTING_SECONDS, End, find_removal_faults, find_violations
+from tests.controllers.twins.plans import PLANS, REMOVALS, TWINS, Twin
 from tests.controllers.twins.stage import run_twins
 from tests.support.cluster.api import Cluster
 
@@ -96,3 +96,11 @@ def test_pullback_only_takes_away(observe, twin):
 
     if faults:
         pytest.fail("; ".join(faults), pytrace=False)
+
+
+@pytest.mark.parametrize("twin", REMOVALS, ids=str)
+def test_without_a_router_pullback_removes_only_the_pods_that_users_can_spare(observe, twin):
+    alone, seen = observe(Twin(twin.plan)), observe(twin)
+    print("Alone:", *alone.trace, "With Pullback:", *seen.trace, sep="\n")
+
+    assert list(find_removal_faults(alone, seen, twin.plan)) == []

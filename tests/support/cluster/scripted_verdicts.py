@@ -1,9 +1,10 @@
-"""Gives the limit task the verdicts of a test, where no pod serves requests."""
+"""Gives the leader tasks the measurements of a test, where no pod serves requests."""
 
 import contextvars
 
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.release.enforcement.task import LimitTask
+from daemon.rollback.pod_removal import PodRemovalTask
 
 HEALTHY = CanaryVerdict(VerdictState.HEALTHY)
 SUSPECT = CanaryVerdict(VerdictState.SUSPECT, "slow")
@@ -16,6 +17,15 @@ class ScriptedVerdicts:
     def __init__(self, monkeypatch):
         self._verdicts, self._stores = {}, []
         monkeypatch.setattr("daemon.app.leader_tasks.LimitTask", self._build_task)
+        self.lost_shares = {}
+        """By namespace: the part of its requests that the canary does not answer well."""
+        monkeypatch.setattr("daemon.app.leader_tasks.PodRemovalTask", self._build_removal)
+
+    def _build_removal(self, context, **parts):
+        def find_lost_share(canary):
+            return self.lost_shares.get(canary.ref.namespace, 0.0)
+
+        return PodRemovalTask(context, **parts | {"find_lost_share": find_lost_share})
 
     def _build_task(self, context, **parts):
         self._stores.append((context.store, contextvars.copy_context()))

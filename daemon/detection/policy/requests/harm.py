@@ -113,7 +113,7 @@ def count_refused(counters: RequestCounters) -> float:
     return max(count_harmed(counters.statuses, Harm.REFUSED), counters.rejected - counters.other_rejected)
 
 
-def _tally(counters: RequestCounters, usual_seconds: float, *, is_stable: bool) -> dict[Harm, Tally]:
+def tally_harms(counters: RequestCounters, usual_seconds: float, *, is_stable: bool) -> dict[Harm, Tally]:
     counts = {Harm.FAILED: counters.failed, Harm.ABANDONED: counters.abandoned, Harm.REFUSED: count_refused(counters)}
     counts[Harm.THROTTLED] = max(0.0, counters.rejected - counters.abandoned - counts[Harm.REFUSED])
     found = {harm: (counters.requests, min(count, counters.requests)) for harm, count in counts.items()}
@@ -153,7 +153,7 @@ class _Scope:
     def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> _Scope:
         all_stable, watches = self.stable.add(_narrow(stable)), {}
         usual = all_stable.duration / (all_stable.requests or math.inf)
-        new, old = _tally(canary, usual, is_stable=False), _tally(stable, usual, is_stable=True)
+        new, old = tally_harms(canary, usual, is_stable=False), tally_harms(stable, usual, is_stable=True)
         new[Harm.SLOW] = new[Harm.SLOW][0], min(new[Harm.SLOW][1], context.most_slow)
         for harm, rule in rules.items():
             if harm in self.watches or new[harm][1] or old[harm][1]:

@@ -22,6 +22,7 @@ from daemon.traffic.controllers.cleanup_steps import (
     CleanupStep,
     EmptyReplicaSet,
     finish_cleanup,
+    record_cleanup,
     wait_for_data_plane,
     wait_for_evidence,
 )
@@ -37,6 +38,7 @@ from daemon.traffic.controllers.start_times import correct_analysis_start, with_
 
 _ABORT_SECONDS = 15.0
 """If Argo Rollouts has not accepted an abort after this time, it does not run."""
+_NEEDED_PODS = "for the pods of the canary to end; those that stable needs serve until it has more ready pods"
 END_ROLLBACK_WINDOW = {"spec": {"rollbackWindow": None}}
 
 
@@ -179,11 +181,13 @@ class ArgoRollouts:
         """
         if canary.phase is not CanaryPhase.FAILED or cleanup.scaled_down:
             return Wait()
-        if state.is_urgent and canary.replica_set is not None and canary.replica_set.replicas:
+        if state.is_urgent and canary.has_router and canary.replica_set is not None and canary.replica_set.replicas:
             is_closed = state.record.timeline.proved_at is not None or self.reports_zero(canary)
             if not is_closed or not (state.routes_at_zero or state.awaits_controller):
                 return Wait()
             return wait_for_data_plane(state) or wait_for_evidence(state) or EmptyReplicaSet(canary.replica_set)
+        if not canary.has_router:
+            return _follow_removal(state, cleanup, canary)
         detail = "Argo Rollouts scales the aborted ReplicaSet down itself (abortScaleDownDelaySeconds)"
         return finish_cleanup(state, cleanup, CleanupState.KEPT, detail)
 
@@ -210,6 +214,15 @@ class ArgoRollouts:
 
     def describe_revert(self, _canary: Canary) -> str:
         return ", and skips the steps of the Rollout"
+
+
+def _follow_removal(state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
+    """Without a router, the pods serve until they are gone. ``rollback.pod_removal`` removes them when it can."""
+    if not canary.pod_count:
+        return finish_cleanup(state, cleanup, CleanupState.DONE, "the aborted ReplicaSet is scaled to 0")
+    return (
+        Wait() if cleanup.detail == _NEEDED_PODS else record_cleanup(state, cleanup, CleanupState.WAITING, _NEEDED_PODS)
+    )
 
 
 def abort_command(canary: Canary) -> str:

@@ -129,3 +129,20 @@ def test_a_strike_that_only_holds_ends_the_release_as_soon_as_the_harm_lasts(bad
     release = ReleaseWithSmallStable(fail, rate=rate)
     assert (release.end, len(release.verdict.strikes)) == (end, 1)
     assert release.harmed[-1] - release.harmed[0] < longest_harm
+
+
+@pytest.mark.parametrize(
+    ("stable", "lost_share", "at_least", "needed"),
+    [
+        pytest.param(pods(1, 2), 1.0, 0, 0, id="it hangs"),
+        pytest.param(pods(1, 2), 0.6, 1, 0, id="it fails most requests, also those of its own route"),
+        pytest.param(pods(2, 3), 0.2, 0, 1, id="it answers most requests"),
+        pytest.param(pods(3, 4), 0.0, 0, 0, id="stable has three quarters"),
+        pytest.param(pods(3, 4), 0.0, 1, 1, id="its own route needs a pod"),
+        pytest.param(pods(4, 8), 0.0, 0, 2, id="a part can go"),
+        pytest.param(pods(1, 10), 0.6, 0, 7, id="an overloaded stable would fail more"),
+        pytest.param(pods(1, 10), 1.0, 0, 0, id="nothing can fail more"),
+    ],
+)
+def test_an_aborted_canary_keeps_the_pods_that_add_needed_capacity(stable, lost_share, at_least, needed):
+    assert capacity.count_needed_pods(stable, lost_share, at_least=at_least) == needed
