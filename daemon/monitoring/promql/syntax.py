@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 
 import promql_parser as parser
 
+from daemon.monitoring.promql import durations
 from daemon.util.parsing.patterns import CostlyPatternError, Pattern
 
 COMPARISONS = frozenset({"==", "!=", ">", "<", ">=", "<="})
@@ -20,10 +21,18 @@ _MAX_COPIES = 40_000
 """Entries of lists, times operators and brackets. The parser copies the whole operand at each operator."""
 _MAX_CHECKED_PATTERNS = 16
 
-_STRING = r"""(?:"(?:[^"\\]|\\.)*+"?|'(?:[^'\\]|\\.)*+'?|`[^`]*+`?)"""
-_COMMENT = r"\#[^\n\r]*+"
+STRING = r"""(?:"(?:[^"\\]|\\.)*+"?|'(?:[^'\\]|\\.)*+'?|`[^`]*+`?)"""
+COMMENT = r"\#[^\n\r]*+"
 _STRING_OR_COMMENT = re.compile(
-    rf"(?P<operator>[=!]~)(?:\s|{_COMMENT})*+(?P<pattern>{_STRING})?|{_STRING}|{_COMMENT}", re.DOTALL
+    rf"(?P<operator>[=!]~)(?:\s|{COMMENT})*+(?P<pattern>{STRING})?|{STRING}|{COMMENT}", re.DOTALL
+)
+_BRACKETS = r"\((?:[^()]|\((?:[^()]|\([^()]*+\))*+\))*+\)"
+"""To a depth of three."""
+_NEWER_SYNTAX = re.compile(
+    rf"{STRING}|{COMMENT}|\[(?P<range>[^][]*+)\](?:\s*+(?:anchored|smoothed)\b)?"
+    rf"|(?<![\w:])offset(?![\w:])\s*+(?P<offset>[-+]?\s*+[a-z_]*+{_BRACKETS})"
+    r"|(?<![\w:.])(?P<number>\d++(?:_\d++)++)",
+    re.DOTALL,
 )
 _STAND_IN = "\ue000"
 """Begins the value that the parser gets in place of a regular expression."""
@@ -109,7 +118,7 @@ def parse(text: str, *, checks_patterns: bool = True) -> Expression:
     try:
         text, patterns = _take_patterns(text)
         _check_size(text)
-        expression = _convert(parser.parse(text), patterns)
+        expression = _convert(parser.parse(_NEWER_SYNTAX.sub(_simplify, text)), patterns)
         for _, pattern in list(patterns.values())[:_MAX_CHECKED_PATTERNS] if checks_patterns else ():
             with contextlib.suppress(CostlyPatternError):
                 Pattern(pattern, is_foreign=True)
@@ -154,6 +163,17 @@ def _take_patterns(text: str) -> tuple[str, _Patterns]:
         return f'{"!=" if matches_absent else "="}"{stand_in}"'
 
     return _STRING_OR_COMMENT.sub(replace, text), patterns
+
+
+def _simplify(token: re.Match[str]) -> str:
+    """Writes a token of Prometheus 3 in a form that the parser knows."""
+    if token["range"] is not None:
+        return f"[{durations.simplify_range(token['range'])}]"
+    if token["offset"]:
+        # The nodes have no offset, and the parser refuses one of 0.
+        durations.simplify(token["offset"])
+        return "offset 1s"
+    return token[0].replace("_", "") if token["number"] else token[0]
 
 
 def _read_string(literal: str) -> str:
