@@ -17,11 +17,12 @@ from daemon.monitoring.promql.syntax import Expression, PromqlError, Selector
 from daemon.monitoring.request_metrics import unanswered
 from daemon.setup.doctor.canaries import FlaggerCanary
 from daemon.setup.doctor.documents import Document, Path
-from daemon.setup.doctor.examination import DoctorContext, Finding, fail, ok, warn
+from daemon.setup.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.util.parsing.formats import duration_or_default, format_duration
 from daemon.util.parsing.lenient import at, list_mappings, mapping
 
 RULE_KINDS = ("PrometheusRule", "VMRule")
+RULES_PATH = "/api/v1/rules"
 _REQUEST_METRIC = re.compile(r"request|http|grpc|istio|_rq_|response|calls")
 
 _LABEL_REFERENCE = re.compile(r"\$labels\.([a-zA-Z_][a-zA-Z0-9_]*)")
@@ -192,8 +193,7 @@ def examine_rules(
         if action in {None, AlertAction.IGNORE} or rule.name == context.watchdog:
             continue
         if rule.expression is None:
-            findings.append(warn("rules/invalid-expression", rule.locate("expr"), f"{rule.name}: {rule.problem}",
-                                 "valid PromQL", "promtool check rules FILE"))  # fmt: skip
+            findings.append(_report_unread(rule))
             continue
         effect = ineffective.get(rule.locate())
         problems = [
@@ -206,6 +206,14 @@ def examine_rules(
             problems += _examine_duration(rule, rule.expression, rules, context)
         findings += problems or [ok("rules/alert", rule.locate(), f"{rule.name} names the canary; action: {action}")]
     return findings
+
+
+def _report_unread(rule: AlertingRule) -> Finding:
+    """The parser can be older than the server, so a rule that the server has loaded is valid."""
+    where, observed = rule.locate("expr"), f"Pullback cannot read {rule.name}: {rule.problem}"
+    if rule.document.source.endswith(RULES_PATH):
+        return not_checked("rules/unread-expression", where, observed, "give a real alert to `pullback explain`")
+    return warn("rules/invalid-expression", where, observed, "valid PromQL", "promtool check rules FILE")
 
 
 def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator[Finding]:

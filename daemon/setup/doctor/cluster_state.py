@@ -324,7 +324,7 @@ async def examine_objects(settings: Settings, client: KubernetesClient) -> list[
         *_examine_readability(view),
         *protection,
         *_protection.examine_recipients(settings, view.store),
-        *_protection.examine_webhook_calls(view.store, Dependencies().clock.now()),
+        *_protection.examine_webhook_calls(view.store, Dependencies().clock.now(), is_running=is_running),
         *await mutual_tls.examine(settings, client, view.store, list(view.store.canaries()), urls),
     ]
 

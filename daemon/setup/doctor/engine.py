@@ -116,7 +116,7 @@ async def examine_cluster(
         others.append(
             await gitops.examine_cluster(store.store, store.store.canaries(), owners, settings.follow_ups.suspends)
         )
-    context = dataclasses.replace(context, alertmanager_replicas=live.alertmanager_replicas)
+    context = dataclasses.replace(context, alertmanager_replicas=live.alertmanager_replicas, series=live.series)
     report = examine_documents([*live.documents, *state.documents], [], context, is_complete=True)
     groups = (permissions, state.findings, objects, live.findings, *others, measured, report.findings)
     findings = protection.relax_budget([finding for group in groups for finding in group])

@@ -2,7 +2,7 @@
 
 import dataclasses
 import enum
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from daemon.kubernetes.flagger.canary import WEBHOOK_PATH
@@ -56,6 +56,8 @@ class DoctorContext:
     polled: tuple[Matcher, ...] = ()
     """``alert_polling.match``, if Pullback polls."""
     poll_interval: float = 0.0
+    series: Mapping[str, Sequence[Mapping[str, str]]] = dataclasses.field(default_factory=dict)
+    """The labels of the results that Prometheus has for the query of a rule. Empty without a cluster."""
 
     def is_polled(self, labels: Mapping[str, str]) -> bool:
         """Whether Pullback reads an alert with these labels without a route to it."""

@@ -28,7 +28,15 @@ from daemon.oncall.notices import notifiers
 from daemon.settings import Settings
 from daemon.settings.fields import parse_entries
 from daemon.settings.rollbacks import ProofSettings
-from daemon.setup.doctor import alert_rules, canaries, cluster_state, documents, flagger_config
+from daemon.setup.doctor import (
+    alert_rules,
+    canaries,
+    cluster_state,
+    documents,
+    flagger_config,
+    rule_effects,
+    rule_series,
+)
 from daemon.setup.doctor.documents import Document
 from daemon.setup.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
 from daemon.setup.doctor.flagger_config import hide_credentials
@@ -102,6 +110,7 @@ class LiveDocuments:
     documents: tuple[Document, ...]
     findings: tuple[Finding, ...]
     alertmanager_replicas: int = 0
+    series: rule_series.Series = dataclasses.field(default_factory=dict)
 
 
 async def read_documents(settings: Settings, session: aiohttp.ClientSession, context: DoctorContext) -> LiveDocuments:
@@ -119,6 +128,7 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
             "set alert_polling.alertmanager_urls, or pass its configuration with --alertmanager",
         ))  # fmt: skip
     prometheus_documents: list[Document] = []
+    series: rule_series.Series = {}
     urls = dict.fromkeys(filter(None, (settings.gates.prometheus_url, settings.proof.prometheus_url)))
     for url in urls:
         if unread := _examine_pod_files("prometheus", dict(settings.prometheus)):
@@ -128,6 +138,8 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
         found, problems = await _read_prometheus(url.rstrip("/"), api)
         findings += problems
         prometheus_documents += found
+        previewed = [rule for rule in alert_rules.read_rules(found).alerts if rule_effects.is_previewed(rule, context)]
+        series = {**await rule_series.read_series(api, previewed), **series}
         if any(one.id == "prometheus/not-checked" for one in problems) and not settings.correlation.external_labels:
             findings += await _examine_clusters(api)
         if url == settings.proof.prometheus_url:
@@ -137,7 +149,7 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
             "endpoints/not-checked", "proof.prometheus_url", "the URL of Prometheus is not configured",
             "set proof.prometheus_url, or pass the rules with --rules",
         ))  # fmt: skip
-    return LiveDocuments((*prometheus_documents, *alertmanager_configs), tuple(findings), replicas)
+    return LiveDocuments((*prometheus_documents, *alertmanager_configs), tuple(findings), replicas, series)
 
 
 async def _read_alertmanager(
@@ -195,7 +207,10 @@ async def _read_prometheus(url: str, api: PrometheusApi) -> tuple[list[Document]
         findings.append(warn("endpoints/no-rules", f"{shown}/api/v1/rules", rules.error, "the active alert rules",
                              "allow requests to /api/v1/rules"))  # fmt: skip
         return found, findings
-    return [*found, Document(f"{shown}/api/v1/rules", alert_rules.to_rule_file(read_groups(rules.json())))], findings
+    return [
+        *found,
+        Document(shown + alert_rules.RULES_PATH, alert_rules.to_rule_file(read_groups(rules.json()))),
+    ], findings
 
 
 def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Finding:

@@ -46,15 +46,17 @@ def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:
     has_channels = any(one.get("kind") != "kubernetes-events" for one in settings.notices.channels.values())
     canaries = (one for one in store.canaries() if not one.is_drill and (has_channels or protection.is_expected(one)))
     if silent := sorted(one.ref for one in canaries if not settings.recipients(one, store.workload(one))):
-        observed = f"nobody would be notified of a rollback of {abridge(silent, 3)}"
+        observed = f"nobody would be notified of a rollback of {', '.join(map(str, silent))}"
         yield warn("channels/nobody", "notices.channels", observed, "", "add a channel that selects each canary")
 
 
-def examine_webhook_calls(store: Store, now: datetime.datetime) -> Iterator[Finding]:
+def examine_webhook_calls(store: Store, now: datetime.datetime, *, is_running: bool) -> Iterator[Finding]:
+    """``is_running``: a replica of the daemon is active. Without one, Flagger is not to blame."""
     for canary in store.canaries():
         workloads = store.workloads(canary.workload_namespace)
         if found := find_silence(canary, workloads, store.revisions(canary.ref), now):
-            yield fail("hooks/unreached", f"cluster {canary.ref}", found.problem, "a call per interval", found.remedy)
+            remedy = found.remedy if is_running else "No daemon runs. Start it."
+            yield fail("hooks/unreached", f"cluster {canary.ref}", found.problem, "a call per interval", remedy)
 
 
 def relax_budget(findings: Sequence[Finding]) -> list[Finding]:

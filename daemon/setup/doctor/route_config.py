@@ -147,7 +147,7 @@ def _examine_rules(
             continue
         elif len(entries) > 1:
             if document.kind == "VirtualService":
-                yield from _examine_weights(where, entries)
+                yield from _examine_weights(where, entries, _assume_backends(_parse(document, context)).stable)
         elif not other_writer and name in shared_paths:
             yield warn(
                 "routes/no-stable-service", where, f"{name} sends requests only to the canary, and no Service "
@@ -161,7 +161,8 @@ def _examine_rules(
             )
 
 
-def _examine_weights(where: str, entries: Sequence[Mapping[str, Any]]) -> Iterator[Finding]:
+def _examine_weights(where: str, entries: Sequence[Mapping[str, Any]], stable: frozenset[Backend]) -> Iterator[Finding]:
+    """``stable`` are the backends that the daemon takes for the stable version, whatever their names are."""
     weights = [one.get("weight") for one in entries]
     numbers = [one for one in weights if isinstance(one, int)]
     if len(numbers) == len(weights) and sum(numbers) != 100:
@@ -170,7 +171,8 @@ def _examine_weights(where: str, entries: Sequence[Mapping[str, Any]]) -> Iterat
             "percentages",
             "stable weight = 100 - canary weight",
         )  # fmt: skip
-    if not any(map(_is_stable, entries)):
+    names = [list(filter(None, (backend.service, backend.subset))) for backend in stable]
+    if not any(_is_stable(entry) or list(_iterate_names(entry)) in names for entry in entries):
         yield fail(
             "routes/no-stable", where, "this rule has the canary and other destinations, but not the stable version: a "
             "rollback cannot move the canary's requests", "the stable version among the destinations",
@@ -253,8 +255,12 @@ def _examine_version(document: Document) -> Iterator[Finding]:
 
 def _inspect(document: Document, context: DoctorContext) -> RouteStatus:
     """What a rollback would change, if the cluster had only this object."""
-    route = routes.parse(document.kind, document.data, context.kubernetes.cluster_domain)
+    route = _parse(document, context)
     return routes.inspect(route, _assume_backends(route))
+
+
+def _parse(document: Document, context: DoctorContext) -> Route:
+    return routes.parse(document.kind, document.data, context.kubernetes.cluster_domain)
 
 
 def _assume_backends(route: Route) -> CanaryBackends:

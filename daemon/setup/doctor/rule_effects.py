@@ -1,14 +1,15 @@
 """Says which canaries each ``Canary…`` rule would roll back, only hold, or miss.
 
 - The daemon's own correlation gets the alert of the rule, while each canary in turn is the only active one.
-- If a series, a template or a version gives a label that the correlation reads, nothing is claimed.
+- If a series, a template or a version gives a label that the correlation reads, the series in Prometheus decide.
+  They show only what a rule stops: a canary that it seems to miss can have no series between its releases.
 - A rule that stops nothing fails only if no canary outside of the documents can be meant.
 """
 
 import dataclasses
 import urllib.parse
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from daemon.cluster.correlation import alert_expression, roles
 from daemon.cluster.correlation.alert_labels import Kind
@@ -21,9 +22,10 @@ from daemon.monitoring.promql.syntax import Call, iterate_nodes
 from daemon.setup.doctor.alert_rules import AlertingRule
 from daemon.setup.doctor.canaries import DocumentStore
 from daemon.setup.doctor.examination import DoctorContext, Finding, fail, not_checked, ok, warn
-from daemon.util.parsing.text import abridge
+from daemon.setup.doctor.rule_series import label_alert
 
-_MAX_NAMES = 5
+_MAX_ALERTS = 1000
+"""Of one rule. Each of them is tried with the canaries of its namespace."""
 _ANY_VALUE = frozenset({"", ".*", ".+"})
 _EXPECTED = "an alert that says which canary fails"
 
@@ -55,6 +57,12 @@ class _Effect:
             self.stopped.add(canary.ref)
 
 
+def is_previewed(rule: AlertingRule, context: DoctorContext) -> bool:
+    """Whether it is a rule for canaries that Pullback can read, and acts on."""
+    action = context.find_action(rule.fixed_labels) or AlertAction.IGNORE
+    return action is not AlertAction.IGNORE and rule.name.startswith(CANARY_ALERT_PREFIX) and bool(rule.expression)
+
+
 class RuleEffects:
     """It changes which canaries of the store count as active for alerts."""
 
@@ -68,25 +76,61 @@ class RuleEffects:
             self._set_active(ref, is_active=False)
 
     def examine(self, rules: Sequence[AlertingRule], lacks_route: Callable[[AlertingRule], bool]) -> list[Finding]:
-        effects, undecided = [], {}
-        for rule in rules:
+        effects, by_series = [], []
+        for rule in (rule for rule in rules if is_previewed(rule, self._context)):
             action = self._context.find_action(rule.fixed_labels) or AlertAction.IGNORE
-            if action is AlertAction.IGNORE or not rule.name.startswith(CANARY_ALERT_PREFIX) or rule.expression is None:
-                continue
             labels = {**self._context.external_labels, **_find_selected(rule), **rule.fixed_labels}
+            effect = _Effect(rule, action, labels, bool(self._context.polled) and lacks_route(rule))
             if deciding := self._describe_unknown(rule, labels):
-                undecided[f"{rule.name} ({deciding})"] = rule
+                by_series.append((rule, deciding, self._list_alerts(effect)))
             else:
-                effects.append(_Effect(rule, action, labels, bool(self._context.polled) and lacks_route(rule)))
-        self._try_canaries(effects)
+                effects.append(effect)
+        self._try_canaries([*effects, *(alert for _, _, alerts in by_series for alert in alerts)])
         findings = [*filter(None, map(self._find_problem, effects)), *self._list_results(effects)]
+        undecided = {}
+        for rule, deciding, alerts in by_series:
+            if finding := self._judge_series(alerts):
+                findings.append(finding)
+            else:
+                seen = "; none of its series in Prometheus leads to a canary now" if alerts else ""
+                undecided[f"{rule.name} ({deciding}{seen})"] = rule
         if undecided and self._canaries:
             findings.append(not_checked(
                 "rules/depends-on-labels", next(iter(undecided.values())).document.source,
-                f"only a firing alert shows which canary these rules stop: {abridge(list(undecided), _MAX_NAMES)}",
+                f"only a firing alert shows which canary these rules stop: {', '.join(undecided)}",
                 "give a real alert to `pullback explain`",
             ))  # fmt: skip
         return findings
+
+    def _list_alerts(self, effect: _Effect) -> list[_Effect]:
+        """One for each series of the rule that the correlation can tell from the others."""
+        rule, alerts = effect.rule, {}
+        for series in self._context.series.get(rule.query, ()):
+            labels = {**self._context.external_labels, **label_alert(rule, series)}
+            # Another template can give any name. A version only tells the releases of one canary apart.
+            versions = {name for name in labels if self._index.reader.kind(name) is Kind.VERSION}
+            labels = {name: value for name, value in labels.items() if "{{" not in value or name not in versions}
+            read = frozenset((name, value) for name, value in labels.items() if self._is_read(name))
+            if not any("{{" in value for _, value in read):
+                alerts[read] = _Effect(rule, effect.action, labels, effect.needs_protection)
+        return list(alerts.values())[:_MAX_ALERTS]
+
+    def _judge_series(self, alerts: Sequence[_Effect]) -> Finding | None:
+        """What the alerts of one rule stop. None if none of them leads to a canary."""
+        stopped = set[CanaryRef]().union(*(one.stopped for one in alerts))
+        doubted = {ref: (one, why) for one in alerts for ref, why in one.doubted.items() if ref not in stopped}
+        if not (stopped or doubted):
+            return next((self._find_problem(one) for one in alerts if one.unprotected), None)
+        where = alerts[0].rule.locate()
+        observed = f"by its series in Prometheus, {self._describe(alerts, rest='')}"
+        if unseen := self._canaries.keys() - stopped - doubted.keys():
+            observed += f"; no series shows that it stops {_join(unseen)}"
+        if not doubted:
+            return ok("rules/stops", where, observed)
+        ref = min(doubted)
+        effect, why = doubted[ref]
+        observed += f". It can be another team's: it has {why}"
+        return warn("rules/only-holds", where, observed, _EXPECTED, self._advise(effect, ref))
 
     def _describe_unknown(self, rule: AlertingRule, known: Mapping[str, str]) -> str:
         """What decides about the canary, and is unknown until the alert fires. Empty if there is nothing."""
@@ -185,13 +229,18 @@ class RuleEffects:
             advice = f"; {self._advise(group[0], missed)}" if missed else ""
             yield ok("rules/stops", group[0].rule.locate(), self._describe(group) + advice)
 
-    def _describe(self, group: Sequence[_Effect]) -> str:
+    def _describe(self, group: Sequence[_Effect], rest: str = "miss") -> str:
+        """``rest`` is the verb for the canaries that no alert stops or holds. Without it, they are left out."""
         stopped = set[CanaryRef]().union(*(one.stopped for one in group))
         doubted = set[CanaryRef]().union(*(one.doubted for one in group))
         verb = "roll back" if group[0].action is AlertAction.ROLLBACK else "only hold"
-        parts = ((verb, stopped), ("only hold", doubted), ("miss", self._canaries.keys() - stopped - doubted))
-        effects = (f"{words} {abridge(sorted(refs), _MAX_NAMES)}" for words, refs in parts if refs)
+        parts = ((verb, stopped), ("only hold", doubted - stopped), (rest, self._canaries.keys() - stopped - doubted))
+        effects = (f"{words} {_join(refs)}" for words, refs in parts if words and refs)
         return f"{group[0].rule.name} would {', and '.join(effects)}"
+
+
+def _join(refs: Iterable[CanaryRef]) -> str:
+    return ", ".join(map(str, sorted(refs)))
 
 
 def _list_stated(rule: AlertingRule, labels: Mapping[str, str]) -> list[tuple[str, str]]:

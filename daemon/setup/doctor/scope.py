@@ -101,8 +101,9 @@ def select_rules(rules: Rules, found: Sequence[Document], context: DoctorContext
     source = next((one.source for one in found if _has_rules(one)), "")
     findings = list(_examine_actions(selected, "" if routed else source, context))
     if routed:
+        names = ", ".join(dict.fromkeys(rule.name for rule in routed))
         findings.append(warn(
-            "rules/unrelated-routed", routed[0].locate(), f"{_list_names(routed)} do not seem to concern canaries, but "
+            "rules/unrelated-routed", routed[0].locate(), f"{names} do not seem to concern canaries, but "
             "reach Pullback, and roll a canary back if their labels name it", "only alerts about canaries",
             """add a matcher such as 'alertname=~"Canary.+"' to Pullback's route""",
         ))  # fmt: skip

@@ -36,6 +36,7 @@ class MonitoringStub:
         self.rules: dict[str, Any] = to_api_rules(RULES)
         self.version = "2.53.0"
         self.metrics = {"istio_requests_total"}
+        self.series: list[dict[str, str]] = []
         self.redirect = False
         self.token = ""
         self.requests: list[tuple[str, str]] = []
@@ -57,6 +58,9 @@ class MonitoringStub:
             case "/api/v1/label/__name__/values":
                 name = request.query["match[]"]
                 return web.json_response({"status": "success", "data": [name] if name in self.metrics else []})
+            case "/api/v1/query" if self.series:
+                result = [{"metric": labels, "value": [0, "0"]} for labels in self.series]
+                return web.json_response({"status": "success", "data": {"resultType": "vector", "result": result}})
             case "/api/v1/rules":
                 return web.json_response({"status": "success", "data": self.rules})
             case path if path.startswith("/webhooks/flagger/") and self.redirect:
@@ -153,6 +157,22 @@ async def test_a_cluster_without_problems(
     assert unchecked.keys() == {"permissions/daemon", "daemon/not-checked", "protection/not-checked",
                                 "rules/depends-on-labels"}  # fmt: skip
     assert "no --daemon-url" in unchecked["daemon/not-checked"]
+
+
+async def test_the_preview_of_rules_uses_the_series_in_prometheus(setup, pullback, config, monitoring):
+    await add_canary(setup, monitoring.url)
+    monitoring.series = [{"destination_workload_namespace": setup.namespace, "destination_workload": "podinfo"}]
+    monitoring.rules["groups"][-1]["rules"].append(
+        {"type": "alerting", "name": "CanaryOfTheFuture", "query": "predict(up)", "labels": {"severity": "critical"}}
+    )
+    with only_get_requests(monitoring):
+        _, report = await run_doctor(pullback, config)
+    stops = [one["observed"] for one in report["findings"] if one["id"] == "rules/stops"]
+    assert f"by its series in Prometheus, CanaryHighErrorRate would roll back {setup.namespace}/podinfo" in stops, (
+        report
+    )
+    assert "rules/unread-expression" in {one["id"] for one in report["findings"]}
+    assert "rules/invalid-expression" not in problem_ids(report), "Prometheus has loaded the rule"
 
 
 async def test_victoriametrics_is_no_old_prometheus_and_its_alerts_take_longer(setup, pullback, config, monitoring):

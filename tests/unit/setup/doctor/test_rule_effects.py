@@ -1,11 +1,15 @@
 """``doctor`` says which canaries each rule would roll back, only hold, or miss."""
 
+import dataclasses
+
 import pytest
 import yaml
 
+from daemon.setup.doctor import engine
+from daemon.setup.doctor.rule_series import build_query
 from tests.support.builders import objects
 from tests.support.builders.doctor_rules import rule
-from tests.support.builders.examination import examine, find_one, problem_ids
+from tests.support.builders.examination import build_context, examine, find_one, parse, problem_ids
 from tests.support.cluster import argo_rollout_setup as argo
 from tests.support.docs.documents import DOCS, Document
 
@@ -100,3 +104,42 @@ def test_the_first_rule_of_the_manual_does_what_the_manual_says():
     found = examine(page.blocks[0].text, yaml.safe_dump_all([*canary, objects.deployment("shop", "checkout")]))
     assert f"`{find_one(found, 'rules/stops').observed}`" in page.text
     assert [one for one in problem_ids(found) if one.startswith("rules/")] == []
+
+
+def test_no_name_is_hidden():
+    rules = [build_rule(by="namespace, app").replace("alert: Canary", f"alert: Canary{n}") for n in range(8)]
+    observed = find_one(examine(*rules, build_objects()), "rules/depends-on-labels").observed
+    assert [n for n in range(8) if f"Canary{n}" not in observed] == []
+
+
+def examine_with_series(given, *series):
+    (query,) = (one["expr"] for one in yaml.safe_load(given)["groups"][0]["rules"])
+    context = dataclasses.replace(build_context(), series={query: series})
+    return engine.examine_documents(parse(given, build_objects()), [], context).findings
+
+
+@pytest.mark.parametrize(
+    ("given", "series"),
+    [
+        (build_rule(by="namespace, app"), {"namespace": "shop", "app": "cart"}),
+        (build_rule(by="unit", namespace="shop", canary="{{ $labels.unit }}"), {"unit": "cart"}),
+        (rule("rate(errors_total[1m]) > 1"), {"namespace": "shop", "deployment": "cart", "path": "/"}),
+    ],
+)
+def test_the_series_in_prometheus_show_what_a_rule_stops_but_not_what_it_misses(given, series):
+    found = examine_with_series(given, series, {"namespace": "bank", "app": "ledger"})
+    expected = f"would roll back shop/cart; no series shows that it stops shop/{argo.NAME}"
+    assert find_one(found, "rules/stops").observed.endswith(expected)
+    assert "rules/depends-on-labels" not in {one.id for one in found}
+
+
+def test_series_of_other_services_decide_nothing():
+    found = examine_with_series(build_rule(by="namespace, app"), {"namespace": "shop", "app": "ledger"})
+    assert "none of its series" in find_one(found, "rules/depends-on-labels").observed
+    assert not [one for one in found if one.id.startswith("rules/stops")]
+
+
+def test_the_query_for_the_series_has_no_condition():
+    query = 'sum by (app) (rate(all{code=~"5..",path!="a>b"}[1m])) # > 1\n >= bool 0.1 and up != 0'
+    opened = 'sum by (app) (rate(all{code=~".*",path!="a>b"}[1m])) \n >= bool  0.1 and up != bool  0'
+    assert build_query(query) == f"({opened}) or last_over_time(({opened})[6h:10m])"
