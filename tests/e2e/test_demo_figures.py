@@ -71,6 +71,13 @@ async def test_a_user_releases_approves_and_reverts(tmp_path):
             ):
                 await user.handle(word)
                 await stack.until(lambda line=expected: line in lines, expected, within=90)
+            stack.api.delete("canaries", shop.NAME, shop.NAMESPACE)
+            await stack.until(lambda: lines[-1].startswith("Deleted: "), "the end of the canary")
+            await user.handle("good")
+            assert (following.done(), lines[-1]) == (
+                False,
+                "the Canary or its Deployment is deleted; start the demo again",
+            )
         finally:
             following.cancel()
         assert stack.load.tally.by_version_and_status["v4", 200] > stack.load.tally.by_version_and_status["v4", 500]

@@ -51,6 +51,9 @@ class Playground:
 
     def _release(self, error_share: float) -> None:
         api, version = self._stack.api, f"v{len(self._errors) + 1}"
+        if not (api.read("canaries", NAME, NAMESPACE) and api.read("deployments", NAME, NAMESPACE)):
+            self._report("the Canary or its Deployment is deleted; start the demo again")
+            return
         self._errors[version] = error_share
         changed = {annotations.PAUSED: None, annotations.PROFILE: PLAYGROUND_PROFILE}
         api.patch("canaries", NAME, NAMESPACE, {"metadata": {"annotations": changed}}, manager="kubectl")
@@ -68,13 +71,16 @@ class Playground:
                 await stack.post_alert(version)  # again and again, as Alertmanager does
             if reported not in {None, state}:
                 hint = "; type approve" if state[0] == "WaitingPromotion" else ""
-                self._report(f"{state[0]}: canary {version} at {state[1]}%, stable {self._running[STABLE]}{hint}")
+                self._report(f"{state[0] or 'Deleted'}: canary {version} at {state[1]}%, stable {self._running[STABLE]}{hint}")
             reported = state
             await asyncio.sleep(_SYNC_SECONDS)
 
     async def _update_pod(self, workload: str, port: int) -> None:
         stack = self._stack
-        pod = shop.pod(stack.api.read("deployments", workload, NAMESPACE) or {}, port)["metadata"]
+        deployment = stack.api.read("deployments", workload, NAMESPACE)
+        if deployment is None:
+            return  # the user has deleted it, or the Canary that owns it
+        pod = shop.pod(deployment, port)["metadata"]
         version = pod["labels"]["version"]
         if version != self._running[workload]:
             self._running[workload] = version
