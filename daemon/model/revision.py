@@ -21,7 +21,7 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.version import RESTARTED_AT, ConfigSources, Version, find_sources, template_hash
 from daemon.util.parsing.lenient import mapping
 
-_OF_PERSON = re.compile(r"(paused|resumed|advance|approval)\b|.* clicked ")
+_OF_PERSON = re.compile(r"(paused|resumed|advance|approval|rollback)\b|.* clicked ")
 """The keys of entries. Pullback records its own actions under the same kind."""
 
 

@@ -110,6 +110,7 @@ class SnapshotBuilder:
                 find_traffic_end(revisions, canary, now),
                 _find_traffic_start(current),
                 succession.find_unnoticed_template(canary, workload, revisions),
+                replaced_version=succession.name_replaced(canary, workload, current),
                 has_had_weight=current is not None and any(one.weight for one in current.weights),
                 first_request_at=_find_first_request(current),
                 was_held_as_different=_was_found_different(current),

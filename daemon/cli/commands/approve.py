@@ -11,9 +11,10 @@ import itertools
 import sys
 from typing import Any
 
-from daemon.cli import arguments, cluster
+from daemon.cli import arguments, cluster, daemon_check, seen_version
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.cli.output import terminal
+from daemon.cli.output.status_report import describe_weight
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import GateProfile
@@ -48,7 +49,8 @@ def run_approve(options: argparse.Namespace) -> int:
     # The person has read about this revision. Another one may be under analysis by now.
     request = dataclasses.replace(request, revision=analysis["release"])
     result = asyncio.run(_write_approval(settings, ref, request, options.by))
-    terminal.print_document({"analysis": analysis, **result}, options.output, table=_format_result(result))
+    table = daemon_check.add_absence(_format_result(result), settings)
+    terminal.print_document({"analysis": analysis, **result}, options.output, table=table)
     return 0
 
 
@@ -59,6 +61,7 @@ async def _read_analysis(
     async with cluster.connect(settings) as client:
         user = await _read_user(client, expected_user)
         reading = await cluster.read_canary_status(settings, client, ref)
+        await seen_version.require_in(reading.status, client, request.revision)
     now = client.clock.now()
     plan_approval(reading.status, request, user, now, settings.correlation.clock_tolerance)
     return describe_analysis(reading.status, reading.queries.canary(reading.status.canary), now)
@@ -73,6 +76,7 @@ async def _write_approval(
 
         async def plan() -> AnnotationChange:
             reading = await cluster.read_canary_status(settings, client, ref)
+            await seen_version.require_in(reading.status, client, request.revision)
             approval = plan_approval(reading.status, request, user, clock.now(), settings.correlation.clock_tolerance)
             return AnnotationChange(reading.status.canary, approval, reading)
 
@@ -125,6 +129,7 @@ def describe_analysis(status: CanaryStatus, canary: dict[str, Any], now: datetim
         "release": canary["release"],
         "phase": canary["phase"],
         "weight": canary["weight"],
+        "isWeightKnown": canary["isWeightKnown"],
         "record": canary["record"],
         "images": recorded.get("images", []),
         "stages": describe_stages(status.profile, record, now) if record is not None else [],
@@ -178,7 +183,7 @@ def _age(time: str, now: datetime.datetime) -> float | None:
 
 def format_analysis(analysis: dict[str, Any]) -> str:
     name = f"{analysis['namespace']}/{analysis['name']}"
-    lines = [f"{name}: revision {analysis['revision']}, {analysis['phase']} at {analysis['weight']:g}%"]
+    lines = [f"{name}: revision {analysis['revision']}, {analysis['phase']} at {describe_weight(analysis)}"]
     if not analysis["record"]:
         lines.append("  no CanaryRevision exists for this revision: is `pullback serve` running?")
     rows = _format_rows("images", [_format_image(one) for one in analysis["images"]])

@@ -9,7 +9,7 @@ import dataclasses
 from typing import Any
 
 from daemon.app.gitops import build_owners
-from daemon.cli import arguments, cluster, gitops, seen_version
+from daemon.cli import arguments, cluster, daemon_check, gitops, seen_version
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.cli.commands.full_promotion import FullPromotion
 from daemon.cli.output import terminal
@@ -22,7 +22,9 @@ from daemon.model.field_owner import FieldOwner
 from daemon.model.freeze import NEXT_RELEASE
 from daemon.model.weights import FULL_PERCENT, exceeds
 from daemon.oncall.actions import user_actions
+from daemon.oncall.actions.confirmations import Intent
 from daemon.oncall.actions.full_promotion import Progress
+from daemon.oncall.status.policy import trust
 from daemon.oncall.status.query_service import CanaryStatus
 from daemon.release.enforcement.policy import holds
 from daemon.release.enforcement.policy.limit_plan import plan_limit
@@ -47,12 +49,13 @@ def run_pause(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options, checks_access=False)
     ref = arguments.read_canary_ref(options, settings)
     document, controller, owner = asyncio.run(_pause(settings, ref, options.reason, options.revision))
+    rollbacks = trust.describe_rollbacks(daemon_check.read_doubt(settings))
     state = "paused" if document["changed"] else "already paused"
     is_undone = owner is not None and owner.undoes
     effect = owner.describe("the pause") if owner and owner.may_undo else CONTROLLERS[controller].texts.pause_effect
     table = (
         f"{ref} {state} {messages.describe_pause(document)}\n"
-        f"  {effect}; alerts still roll the canary back\n"
+        f"  {effect}; {rollbacks}\n"
         f"  to resume: pullback resume {ref.name} -n {ref.namespace}"
     )
     terminal.print_document(document, options.output, table=table)
@@ -70,7 +73,7 @@ async def _pause(
         async def plan() -> AnnotationChange:
             nonlocal owner
             canary = await cluster.read_canary(settings, client, ref)
-            await seen_version.require(settings, client, canary, revision)
+            await seen_version.require(settings, client, canary, revision, Intent("pause", reason))
             if not canary.hold_webhook_types:
                 user_actions.require_gate_webhooks(canary)
             owner = owner or await gitops.warn_about_pause(build_owners(settings, client), canary)
@@ -114,7 +117,7 @@ def run_resume(options: argparse.Namespace) -> int:
     if document["alerts"]:
         lines.append(f"  still paused by alerts: {text.to_single_line(messages.describe_alerts(document['alerts']))}")
         lines.append(f"  to ignore them until they start anew: pullback resume {ref.name} -n {ref.namespace} --alerts")
-    terminal.print_document(document, options.output, table="\n".join(lines))
+    terminal.print_document(document, options.output, table=daemon_check.add_absence("\n".join(lines), settings))
     return 0
 
 
@@ -195,7 +198,7 @@ def run_promote(options: argparse.Namespace) -> int:
     document = asyncio.run(_promote(settings, ref, options.weight, options.revision, options.reason))
     is_manual = document["controller"] == NO_CONTROLLER.traits.name
     table = _format_weight_request(document) if is_manual else _format_advance(document)
-    terminal.print_document(document, options.output, table=table)
+    terminal.print_document(document, options.output, table=daemon_check.add_absence(table, settings))
     return 0
 
 
@@ -236,9 +239,11 @@ async def _promote(
             nonlocal revision
             reading = await cluster.read_canary_status(settings, client, ref)
             user_actions.require_gates(reading.status.canary, allow_manual=True)
+            await seen_version.require_in(reading.status, client, revision)
             analysed = user_actions.require_analysis(reading.status, revision)
             canary, changes = reading.status.canary, plan_advance(reading.status, weight, analysed, user)
-            revision = canary.release  # after a conflict, the request is still for the version of the first attempt
+            # After a conflict, the request is still for the version of the first attempt.
+            revision = reading.status.deployed_release
             if not canary.has_controller:
                 await gitops.check_weight(build_owners(settings, client), reading.view, canary, weight)
             return AnnotationChange(canary, _with_reason(changes, user, reason), reading)

@@ -11,7 +11,7 @@ from typing import Any
 
 from daemon.app.gitops import build_owners
 from daemon.app.task_context import build_task_context
-from daemon.cli import arguments, cluster, gitops, helm_owners
+from daemon.cli import arguments, cluster, gitops, helm_owners, seen_version
 from daemon.cli.output import terminal
 from daemon.cli.output.terminal import ProgressLine
 from daemon.cli.route_check import find_route_problems, prepare_subsets
@@ -20,7 +20,7 @@ from daemon.kubernetes import access_review
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import annotations, steps
 from daemon.model.canary import Canary, CanaryRef
-from daemon.oncall.actions import user_actions
+from daemon.oncall.actions import confirmations, user_actions
 from daemon.release.stage_driver import policy
 from daemon.release.stage_driver.release_end import ReleaseEndTask
 from daemon.revert.clients import KubernetesRevertClient
@@ -162,7 +162,8 @@ async def _request_finish(settings: Settings, client: KubernetesClient, canary: 
     async def plan() -> cluster.AnnotationChange:
         current = await cluster.read_canary(settings, client, canary.ref)
         if current.revision != canary.revision:
-            raise errors.PullbackError(f"{canary.ref}: the canary has another revision now; nothing is finished")
+            status = await seen_version.read_status(settings, client, current)
+            raise confirmations.refuse(status, "another revision was deployed meanwhile, so nothing is finished")
         return cluster.AnnotationChange(current, {annotations.FINISH: canary.revision})
 
     await cluster.change_annotations(client, plan)

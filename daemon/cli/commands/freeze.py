@@ -66,7 +66,7 @@ def run_freeze(options: argparse.Namespace) -> int:
         )
     lines = [
         *result.describe("frozen"),
-        "  rollbacks and `pullback revert` still work; to let one release through: pullback resume NAME -n NAMESPACE",
+        "  it stops no rollback and no revert; to let one release through: pullback resume NAME -n NAMESPACE",
         f"  to end the freeze: {end_command(options.namespace)}",
     ]
     terminal.print_document(result.as_json("frozen"), options.output, table="\n".join(lines))

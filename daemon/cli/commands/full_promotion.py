@@ -9,7 +9,7 @@ import contextlib
 import dataclasses
 from collections.abc import Sequence
 
-from daemon.cli import cluster
+from daemon.cli import cluster, seen_version
 from daemon.cli.cluster import AnnotationChange, CanaryReading
 from daemon.cli.output.terminal import ProgressLine
 from daemon.cluster.policy.standstill import awaits_release
@@ -20,7 +20,7 @@ from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SkippedAnalysis
 from daemon.model.resources import CANARIES, DEPLOYMENT
 from daemon.model.revision import PodTemplate
-from daemon.oncall.actions import full_promotion, user_actions
+from daemon.oncall.actions import confirmations, full_promotion, user_actions
 from daemon.oncall.actions.full_promotion import Progress
 from daemon.release.enforcement.policy import holds
 from daemon.revert.clients import KubernetesRevertClient
@@ -67,6 +67,8 @@ class FullPromotion:
         if self.revision is None and self._awaits_name(reading):
             return reading, Progress.STARTING
         self.revision = self.revision or status.canary.revision
+        if self.revision != status.canary.revision:  # only a whole release names its ConfigMaps
+            status = await seen_version.add_live_config(status, self.client)
         is_restarted = not full_promotion.is_newest(status, self.revision) and await self._is_restarted(reading)
         workload = reading.view.store.workload(status.canary)
         rollbacks = tuple(reading.view.store.records(self.ref))
@@ -87,7 +89,7 @@ class FullPromotion:
         if workload is None or not controller_of(canary).traits.polls_gates:
             return False
         if self._awaited_template not in {"", workload.template_hash}:
-            raise errors.PullbackError(f"{self.ref}: another version was deployed meanwhile, so nothing is promoted")
+            raise confirmations.refuse(reading.status, "another version was deployed meanwhile, so nothing is promoted")
         self._awaited_template = workload.template_hash
         is_unnoticed = awaits_release(canary, workload, store.stable_workload(canary), store.revisions(self.ref))
         return is_unnoticed or reading.status.succeeded or canary.phase is CanaryPhase.WAITING

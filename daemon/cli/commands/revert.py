@@ -15,7 +15,7 @@ from daemon.cli.commands import rollback_commands
 from daemon.cli.output import terminal
 from daemon.cli.output.terminal import ProgressLine
 from daemon.cli.route_check import find_route_problems, prepare_subsets
-from daemon.cluster.policy import failed_builds, revisions
+from daemon.cluster.policy import failed_builds
 from daemon.cluster.route_writer import RouteWriter
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model import steps
@@ -24,7 +24,10 @@ from daemon.model.configuration import add_suffix, join_names
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.route import list_zero_patches
 from daemon.model.version import Version
+from daemon.oncall.actions import confirmations
+from daemon.oncall.actions.confirmations import Intent
 from daemon.oncall.actions.user_actions import PlannedRevert, plan_revert
+from daemon.oncall.status.policy.deployed_version import is_deployed
 from daemon.revert import configuration
 from daemon.revert.clients import KubernetesRevertClient
 from daemon.revert.policy import ChosenVersion
@@ -134,11 +137,16 @@ async def build_plan(
                 f"{cluster.no_canary(ref)}; if no route names it any more and the stable Deployment still has the bad "
                 "version, use `helm rollback` or `kubectl rollout undo`"
             )
-        await seen_version.require(settings, client, canary, seen)
+        status = await seen_version.add_live_config(cluster.read_status(view, settings, canary.ref), client)
+        intent = Intent("revert", target=target or str(number or ""))
+        # The undo of people, or an earlier call of this command, also replaces the pod template. Only the plan tells.
+        if seen is not None and not canary.is_named(seen.partition("@")[0]):
+            confirmations.require_seen(status, seen, intent)
         plan = await _plan_canary(client, view, canary, number, target)
-    if seen is not None and plan is not None and _replaces_unnoticed(plan, view):
+    if plan is not None and _replaces_template(plan) and not is_deployed(seen, status.canary, status.deployed):
         deployed = _format_images(plan.state.workload.all_images)
-        raise errors.PullbackError(f"{ref}: {deployed} was deployed after revision {seen}, so nothing is changed")
+        problem = f"{deployed} was deployed after revision {seen}, so nothing is changed"
+        raise confirmations.refuse(status, problem, intent)
     if plan is None:
         stable = view.store.stable_workload(canary)
         version = _format_images(stable.all_images) if stable is not None else ""
@@ -151,11 +159,8 @@ async def build_plan(
     return plan
 
 
-def _replaces_unnoticed(plan: PlannedRevert, view: ClusterView) -> bool:
-    """Flagger names the previous revision until its next interval, also if the workload already has a fix."""
-    record = revisions.find_current(view.store.revisions(plan.canary.ref), plan.canary)
-    is_newer = revisions.is_template_replaced(record, view.store.workload(plan.canary))
-    return is_newer and plan.choice is not None and not plan.is_deployed
+def _replaces_template(plan: PlannedRevert) -> bool:
+    return plan.choice is not None and not plan.is_deployed
 
 
 async def _plan_canary(
@@ -185,8 +190,9 @@ async def _renew(settings: Settings, confirmed: PlannedRevert, options: argparse
         plan = await _plan_canary(client, view, canary, options.to_revision, options.to) if canary else None
         history, _ = await reverts.read_history(confirmed.canary)
     if plan is None or not _is_confirmed(plan, confirmed, history):
-        name = confirmed.state.workload.name
-        raise errors.Conflict(f"{ref}: the pod template of {name} has changed meanwhile; run the command again")
+        problem = f"the pod template of {confirmed.state.workload.name} has changed meanwhile, so nothing is changed"
+        intent = Intent("revert", options.reason, options.to or str(options.to_revision or ""))
+        raise confirmations.refuse(cluster.read_status(view, settings, ref), problem, intent)
     return plan
 
 

@@ -5,6 +5,7 @@ The daemon does the work. RBAC on ``Rollback`` objects decides who may request i
 
 import argparse
 import asyncio
+import contextlib
 import dataclasses
 import datetime
 from collections import defaultdict
@@ -25,7 +26,8 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef
 from daemon.model.decision import Reason, without_reason
 from daemon.model.overrule import JudgedVersion
 from daemon.model.rollback import NewRollback, Rollback, RollbackPhase, Trigger
-from daemon.oncall.actions import clients, user_actions
+from daemon.oncall.actions import clients, confirmations, user_actions
+from daemon.oncall.actions.confirmations import OTHER_ACTION, Intent
 from daemon.oncall.status import query_service
 from daemon.rollback.policy import preconditions
 from daemon.rollback.policy.rollback_records import next_record_name
@@ -59,12 +61,21 @@ def request_rollback(
     rollback, is_new = asyncio.run(
         start_rollback(settings, ref, reason=reason, dry_run=dry_run, wait=wait, revision=revision)
     )
-    terminal.print_document(
-        query_service.rollback_document(rollback),
-        output,
-        table=_format_rollback(rollback, is_new=is_new, wait=wait, now=clock.now),
-    )
+    table = _format_rollback(rollback, is_new=is_new, wait=wait, now=clock.now)
+    if rollback.phase is RollbackPhase.FAILED and has_reason(rollback, Reason.NO_ACTIVE_CANARY):
+        table += asyncio.run(_advise_revert(settings, ref, reason))
+    terminal.print_document(query_service.rollback_document(rollback), output, table=table)
     return 0 if wait == 0 or rollback.phase in _AT_ZERO else 1
+
+
+async def _advise_revert(settings: Settings, ref: CanaryRef, reason: str) -> str:
+    """A further line for a rollback that has come after the promotion. Empty for any other."""
+    with contextlib.suppress(errors.PullbackError):  # the result of the rollback matters more
+        async with cluster.connect(settings) as client:
+            status = await seen_version.read_status(settings, client, await cluster.read_canary(settings, client, ref))
+        if status.canary.phase is CanaryPhase.SUCCEEDED:
+            return f"\n  {confirmations.refuse_rollback_of_stable(status, reason)}"
+    return ""
 
 
 async def start_rollback(
@@ -73,7 +84,9 @@ async def start_rollback(
     """The rollback, and whether it is new. An active rollback of the same revision is used again."""
     async with cluster.connect(settings) as client:
         canary, rollbacks = await cluster.read_for_rollback(settings, client, ref)
-        await seen_version.require(settings, client, canary, revision)
+        # A rehearsal must not be offered a real rollback.
+        intent = OTHER_ACTION if dry_run else Intent("rollback", reason)
+        await seen_version.require(settings, client, canary, revision, intent)
         rollback = next(
             (one for one in rollbacks
              if not one.is_finished and one.revision == canary.revision and (dry_run or not one.dry_run)),

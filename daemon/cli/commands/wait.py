@@ -161,7 +161,9 @@ class _Release:
             # A daemon that has stopped holds nothing. So the gate must be open before and after a sign of its life.
             if answer.is_open and await sees_renewal(self._settings, self._client):
                 return await self._examine(await self._read_again(), has_seen_daemon=True)
-            reason = explain_gate(protection.NO_REPLICA if answer.is_open else answer.detail)
+            reason = explain_gate(
+                protection.NO_REPLICA if answer.is_open else answer.detail, is_paused=canary.is_paused
+            )
             why = why if reason in why else f"{reason} {why}"
         self._print_progress(reading, why)
         return _Outcome(Result.TIMEOUT, why, record)

@@ -146,8 +146,8 @@ def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, 
     names = [str(one.ref) for one in canaries]
     long = [terminal.measure(name) > width * _LONGEST_NAME for name in names]
     head, *table = terminal.format_table(
-        [{"canary": "" if is_long else name, "weight": f"{one.weight:g}%", "state": label_health(one.health),
-          "since": format_age(now, one.health.since), "why": one.health.why}
+        [{"canary": "" if is_long else name, "weight": terminal.format_weight(one.weight),
+          "state": label_health(one.health), "since": format_age(now, one.health.since), "why": one.health.why}
          for name, is_long, one in zip(names, long, canaries, strict=True)],
         {"CANARY": "canary", "WEIGHT": "weight", "STATE": "state", "SINCE": "since", "WHY": "why"},
         empty="",
@@ -226,6 +226,11 @@ def format_document(document: dict[str, Any], *, with_table: bool) -> str:
     return "\n\n".join(filter(None, sections))
 
 
+def describe_weight(canary: dict[str, Any]) -> str:
+    """The weight in the document of a canary, which has 0 for an unknown one."""
+    return terminal.format_weight(canary["weight"] if canary["isWeightKnown"] else None)
+
+
 def _has_details(canary: dict[str, Any]) -> bool:
     return bool(
         canary["phase"] in _MOVING_PHASES or any(map(canary.get, ("paused", "rollback", "next", "emptyRoutes")))
@@ -238,7 +243,7 @@ def _format_canaries(canaries: list[dict[str, Any]]) -> str:
         gate, stage = one["gates"].get("confirm-traffic-increase"), one["stage"]
         rows.append(one | {
             "gate": None if gate is None else "open" if gate["open"] else gate["reason"],
-            "weight": f"{one['weight']:g}%",
+            "weight": describe_weight(one),
             "stage": f"{stage['weight']:g}%" if stage else None,
             "left": None if stage is None else describe_duration(stage["left"]) if stage["left"] > 0 else "done",
         })  # fmt: skip
@@ -288,13 +293,13 @@ def _format_canary(canary: dict[str, Any]) -> str:
         last_answer = messages.describe_last_answer(gate)
         rows += [("", last_answer)] if last_answer else []
     rows += _describe_settings(canary)
-    return "\n".join([f"{name}  {version}  {canary['phase']} at {canary['weight']:g}%", *terminal.align(rows)])
+    return "\n".join([f"{name}  {version}  {canary['phase']} at {describe_weight(canary)}", *terminal.align(rows)])
 
 
 def _describe_health(canary: dict[str, Any]) -> Iterator[tuple[str, str]]:
     health = canary["health"]
     yield "state", describe_state(health)
-    yield "weight", f"{canary['weight']:g}%, {canary['weightReason']}"
+    yield "weight", f"{describe_weight(canary)}, {canary['weightReason']}"
     yield "why", health["why"]
     for label, entries in (("next", list_next_steps(canary)), ("changed", canary.get("changes") or ())):
         yield from (("" if index else label, one) for index, one in enumerate(entries))

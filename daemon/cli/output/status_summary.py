@@ -36,7 +36,10 @@ def format_summaries(document: _Json, width: int, taken: int = 0) -> str:
 def format_all(document: _Json, width: int) -> str:
     """Every canary and rollback in a table, and a summary of each canary with a release or a problem."""
     canaries, rollbacks = document["canaries"], document["rollbacks"]
-    rows = [one | {"canary": _ref(one), "weight": f"{one['weight']:g}%", "state": _state(one)} for one in canaries]
+    rows = [
+        one | {"canary": _ref(one), "weight": status_report.describe_weight(one), "state": _state(one)}
+        for one in canaries
+    ]
     columns = {name.upper(): name for name in ("canary", "controller", "version", "weight", "state")}
     columns["VERSION"] = "versionName"
     active = [one for one in canaries if not _is_idle(one) or any(_list_problems(one, _own(rollbacks, one)))]

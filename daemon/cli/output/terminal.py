@@ -183,6 +183,10 @@ def format_seconds(seconds: float | None) -> str | None:
     return None if seconds is None else f"{seconds:.3f}s"
 
 
+def format_weight(weight: float | None) -> str:
+    return "unknown" if weight is None else f"{weight:g}%"
+
+
 def _format_cell(value: Any) -> str:
     match value:
         case None | "":

@@ -2,12 +2,12 @@
 
 import dataclasses
 import datetime
-import hashlib
 import json
 from collections.abc import Mapping
 from typing import Any
 
 from daemon.kubernetes import controller_clock, managed_fields
+from daemon.kubernetes.flagger.tracked_configs import hash_configs
 from daemon.kubernetes.object_parser import object_parser
 from daemon.migrations.annotations import read_annotation
 from daemon.model import annotations as model_annotations
@@ -122,10 +122,11 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         weight_steps=_read_weight_steps(analysis),
         is_promoted_without_users=_is_plain_blue_green(analysis),
         uses_step_weights=bool(analysis.get("stepWeights")) and not _read_integer(analysis.get("stepWeight")),
-        config_hash=_hash_configs(configs),
+        config_hash=hash_configs(configs),
         config_digests=digests,
         stable_config_digests=digests if phase in {CanaryPhase.INITIALIZED, CanaryPhase.SUCCEEDED} else "",
         tracked_configs=tuple(sorted(configs)),
+        tracked_digests=tuple(configs.items()),
         checksum=compute_checksum(status),
         webhook_types=webhook_types,
         hold_webhook_types=frozenset(_read_webhook_types(own_webhooks, hold_only=True)) - webhook_types,
@@ -302,18 +303,12 @@ def _read_weight_steps(analysis: Mapping[str, Any]) -> tuple[float, ...]:
     return tuple(sorted(float(weight) for weight in sequence(analysis.get("stepWeights")) if isinstance(weight, int)))
 
 
-def _hash_configs(configs: Mapping[str, Any]) -> str:
-    if not configs:
-        return ""
-    return hashlib.sha256(json.dumps(configs, sort_keys=True).encode()).hexdigest()[:10]
-
-
 def _digest_configs(configs: Mapping[str, Any]) -> str:
     if not configs:
         return ""
     secrets = {name: value for name, value in configs.items() if name.startswith("secret/")}
     config_maps = {name: value for name, value in configs.items() if name not in secrets}
-    return f"{_hash_configs(config_maps)}/{_hash_configs(secrets)}"
+    return f"{hash_configs(config_maps)}/{hash_configs(secrets)}"
 
 
 def is_hold_only(webhook: Mapping[str, Any]) -> bool:

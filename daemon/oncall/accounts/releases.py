@@ -7,6 +7,7 @@ from daemon.model.account import Account, Advice
 from daemon.model.annotations import INTENDED_CHANGE
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.cause import Cause
+from daemon.model.decision import Reason
 from daemon.model.limit import TrafficLimit
 from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold
@@ -163,8 +164,15 @@ def describe_skipped_stage(ref: CanaryRef, note: str) -> Account:
 # -- gates
 
 
-def explain_gate(detail: str) -> str:
-    return words.sentence(words.without_command(detail))
+def explain_gate(detail: str, *, is_paused: bool = False) -> str:
+    """The detail of a pause ends with the words of a person, and that of another cause can end with a command."""
+    return words.sentence(detail if is_paused else words.without_command(detail))
+
+
+def explain_missing_approval(reason: str, detail: str) -> str:
+    """An approval stays on the canary after its release. To the next release, it is the same as none."""
+    is_left_over = reason in {Reason.APPROVAL_OF_ANOTHER_REVISION, Reason.APPROVAL_USED}
+    return "This release is not approved yet." if is_left_over else explain_gate(detail)
 
 
 def approve(ref: CanaryRef) -> Advice:
@@ -172,7 +180,7 @@ def approve(ref: CanaryRef) -> Advice:
 
 
 def describe_approval_request(record: CanaryRevision, gate: GateRecord) -> Account:
-    why = f"The promotion of {words.name_version(record)} waits. {explain_gate(gate.detail)}"
+    why = f"The promotion of {words.name_version(record)} waits. {explain_missing_approval(gate.reason, gate.detail)}"
     return Account(f"{record.canary} waits for an approval", describe_share(record), why, (approve(record.canary),))
 
 
@@ -184,10 +192,11 @@ def describe_ended_request(record: CanaryRevision, gate: GateRecord) -> Account:
 
 
 def describe_closed_gate(record: CanaryRevision, gate: GateRecord, seconds: float) -> Account:
+    why = explain_gate(gate.detail, is_paused=gate.reason == Reason.PAUSED)
     return Account(
         f"{record.canary} has waited at {gate.hook} for {describe_duration(seconds)}",
         describe_share(record),
-        f"The release of {words.name_version(record)} waits. {explain_gate(gate.detail)}",
+        f"The release of {words.name_version(record)} waits. {why}",
         (Advice("See what lets it continue.", pullback_command("status", record.canary)),),
     )
 

@@ -125,11 +125,15 @@ def describe_cause(rollback: Rollback | RollbackRequest) -> str:
     if rollback.alert is not None:
         return _quote_alert(rollback.alert)
     if rollback.trigger is Trigger.MANUAL:
-        by = f"Requested by {rollback.requested_by}: " if rollback.requested_by else ""
-        return words.sentence(truncate_line(f"{by}{rollback.reason}", _MAX_QUOTE_LENGTH))
+        return words.sentence(truncate_line(quote_request(rollback), _MAX_QUOTE_LENGTH))
     if rollback.trigger is Trigger.CONTROLLER:
         return words.sentence(rollback.reason)  # it quotes texts whose semicolons must stay
     return words.split_evidence(without_reason(rollback.reason))
+
+
+def quote_request(rollback: Rollback | RollbackRequest) -> str:
+    """The person who has requested a rollback, and their reason."""
+    return f"Requested by {rollback.requested_by}: {rollback.reason}" if rollback.requested_by else rollback.reason
 
 
 def _quote_alert(alert: AlertRecord) -> str:

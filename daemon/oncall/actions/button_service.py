@@ -8,7 +8,7 @@ import asyncio
 import contextlib
 import dataclasses
 import shlex
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from typing import Protocol
 
 from daemon.cluster.leader.election import Leadership
@@ -18,12 +18,13 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.notice import Button, Click, ClickRefusedError, Dialog, Reply, Severity
 from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.rollback import Rollback
-from daemon.oncall.actions import user_actions
+from daemon.oncall.actions import confirmations, user_actions
+from daemon.oncall.actions.confirmations import OTHER_ACTION, Intent, RefusalError
 from daemon.oncall.actions.owners import Owners, add_warnings, find_release_commits, find_revert_commits, verify_revert
 from daemon.oncall.actions.user_actions import ApprovalRequest, PlannedRevert
 from daemon.oncall.notices.notice_task import DeliveryQueue, RevisionNotices
 from daemon.oncall.notices.policy import notice_plan, revision_notices
-from daemon.oncall.status.query_service import QueryService
+from daemon.oncall.status.query_service import CanaryStatus, QueryService
 from daemon.revert import configuration
 from daemon.revert.policy import ChosenVersion
 from daemon.revert.protocols import RevertClient
@@ -122,22 +123,20 @@ class ButtonService:
         request = await self._verify(click)
         if click.button is Button.SHOW_EVIDENCE:
             return None
-        try:
+        with self._refusing(request):
+            await self._require_seen(request)
             dialog = await self._build_dialog(request)
-        except errors.PullbackError as error:
-            raise self._refuse(click, request.record, str(error)) from error
         self._report(click, request.record, "opened the dialog")
         return dialog
 
     async def run(self, click: Click, reason: str) -> AsyncIterator[Reply]:
         """Carries out the action, and yields its results. Raises ClickRefusedError."""
         request = await self._verify(click)
-        try:
+        with self._refusing(request):
+            await self._require_seen(request)
             async for reply in self._run(request, text.to_single_line(reason)):
                 self._report(click, request.record, reply.text)
                 yield reply
-        except errors.PullbackError as error:
-            raise self._refuse(click, request.record, str(error)) from error
 
     # -- verification
 
@@ -183,17 +182,40 @@ class ButtonService:
             None,
         )
 
-    def _find_canary(self, record: Rollback | CanaryRevision, target: str = "") -> Canary:
-        """Raises PullbackError if the record is about another revision. A ``target`` means the same at any time."""
-        canary = self._store.canary(record.canary)
-        if canary is None:
+    async def _require_seen(self, request: _Request) -> None:
+        """Raises RefusalError if another version has replaced that of the message.
+
+        The dialog of a revert shows the deployed version, and its target means the same at any time. A rollback of a
+        canary without a workload can always end.
+        """
+        click, record = request.click, request.record
+        status = self._queries.canary_status(record.canary)
+        if click.button is Button.SHOW_EVIDENCE or click.revert_target or status is None or not status.canary.revision:
+            return
+        if click.button is Button.REVERT and status.canary.revision == record.revision:
+            return  # the new pod template can be an undo, which only the plan tells
+        live = await confirmations.add_live_config(status, self._connect(request.user).reverts)
+        if status.canary.revision != record.revision or live.deployed.is_unnamed:
+            intent = Intent("revert") if click.button is Button.REVERT else OTHER_ACTION
+            raise confirmations.refuse(live, f"this message is about revision {record.revision}", intent)
+
+    def _read_status(self, record: Rollback | CanaryRevision) -> CanaryStatus:
+        status = self._queries.canary_status(record.canary)
+        if status is None:
             raise errors.PullbackError(f"{record.canary} does not exist")
-        if canary.revision != record.revision and not target:
-            raise errors.PullbackError(
-                f"{canary.ref}: this message is about revision {record.revision}; the current revision is "
-                f"{canary.revision}"
-            )
-        return canary
+        return status
+
+    @contextlib.contextmanager
+    def _refusing(self, request: _Request) -> Iterator[None]:
+        """Turns the error of an action into ClickRefusedError."""
+        try:
+            yield
+        except RefusalError as error:
+            # The command of the button would act on the version that the person has not seen.
+            self._report(request.click, request.record, f"refused: {error.problem}")
+            raise ClickRefusedError(f"{error.problem}. {error.offer.advice}") from error
+        except errors.PullbackError as error:
+            raise self._refuse(request.click, request.record, str(error)) from error
 
     def _report(self, click: Click, record: Rollback | CanaryRevision, result: str) -> None:
         user = next(filter(None, click.users.values()), "")
@@ -276,21 +298,19 @@ class ButtonService:
 
         async def attempt() -> Canary:
             annotations = self._plan_approval(record, user, reason)
-            return await self._connect(user).annotate(self._find_canary(record), annotations)
+            return await self._connect(user).annotate(self._read_status(record).canary, annotations)
 
         await self._store.put_answer(user_actions.retry_conflicts(attempt, "canary"))
-        document = self._queries.canary(self._find_canary(record))
+        document = self._queries.canary(self._read_status(record).canary)
         return messages.describe_answer(document["gates"]["confirm-promotion"])
 
     def _plan_approval(self, record: CanaryRevision, user: str, reason: str) -> dict[str, str | None]:
-        status = self._queries.canary_status(self._find_canary(record).ref)
-        if status is None:
-            raise errors.PullbackError(f"{record.canary} does not exist")
+        status = self._read_status(record)
         request = ApprovalRequest(reason, record.revision)
         return user_actions.plan_approval(status, request, user, self._clock.now(), self._clock_tolerance)
 
     async def _plan_revert(self, record: Rollback, user: str, target: str) -> tuple[PlannedRevert, ChosenVersion]:
-        canary = self._find_canary(record, target)
+        canary = self._read_status(record).canary
         if canary.promotion_failed:
             raise errors.PullbackError(f"{canary.ref}: the promotion has failed; only the command can revert it")
         weight, revisions = self._snapshots.weight(canary), self._store.revisions(canary.ref)
@@ -318,7 +338,8 @@ class ButtonService:
     async def _revert(self, record: Rollback, user: str, click: Click) -> AsyncIterator[Reply]:
         planned, choice = await self._plan_revert(record, user, click.revert_target)
         if _choice_of(planned, choice) != click.choice:
-            raise errors.PullbackError(f"{record.canary} has changed since the dialog was opened; click again")
+            intent = Intent("revert", target=click.revert_target)
+            raise confirmations.refuse(self._read_status(record), "it has changed since the dialog was opened", intent)
         reverter = Reverter(self._connect(user).reverts, self._clock, replaces_flagger=True, hold=self._hold)
         begun = await reverter.begin(planned.canary, planned.state, choice, user)
         images = ", ".join(choice.template.images)

@@ -10,6 +10,8 @@ from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CanaryRevision, PodTemplate
 from daemon.model.rollback import Rollback
 from daemon.model.weights import FULL_PERCENT
+from daemon.oncall.actions import confirmations
+from daemon.oncall.status.policy import deployed_version
 from daemon.oncall.status.query_service import CanaryStatus
 from daemon.traffic.controllers.kinds import controller_of
 from daemon.util import errors
@@ -40,7 +42,7 @@ def find_progress(
     """Raises PullbackError if ``revision`` has failed, or another version has replaced it."""
     canary, traits = status.canary, controller_of(status.canary).traits
     if not (is_newest(status, revision) or is_restarted):
-        raise errors.PullbackError(f"{canary.ref}: revision {revision} is not the newest one, so nothing is promoted")
+        raise confirmations.refuse(status, f"revision {revision} is not the newest one, so nothing is promoted")
     if not canary.has_controller:
         is_promoted = canary.phase is CanaryPhase.SUCCEEDED or (status.weight or 0) >= FULL_PERCENT
         return Progress.PROMOTED if is_promoted else Progress.READY
@@ -65,7 +67,7 @@ def find_progress(
 
 
 def is_newest(status: CanaryStatus, revision: str) -> bool:
-    return status.canary.is_named(revision) and not status.succeeded
+    return deployed_version.is_deployed(revision, status.canary, status.deployed)
 
 
 def is_restart(named: CanaryRevision, workload: Workload, history: Sequence[PodTemplate]) -> bool:

@@ -7,12 +7,12 @@ import dataclasses
 import datetime
 from collections.abc import Awaitable, Callable, Iterable
 
-from daemon.cluster.correlation import versions
 from daemon.model import annotations
 from daemon.model.canary import PRIMARY_CHANGING, Approval, Canary, CanaryPhase, Workload
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import CanaryRevision, RevertState
 from daemon.model.rollback import Rollback
+from daemon.oncall.actions import confirmations
 from daemon.oncall.status.query_service import CanaryStatus
 from daemon.release.gates.policy import approvals
 from daemon.revert import configuration
@@ -60,20 +60,6 @@ def require_gates(canary: Canary, *, allow_manual: bool) -> None:
         )
 
 
-def require_seen(status: CanaryStatus, revision: str | None) -> None:
-    """Raises PullbackError if another version has replaced the one that the person has seen."""
-    if not status.canary.is_named(revision):
-        raise refuse_other_version(status, revision)
-
-
-def refuse_other_version(status: CanaryStatus, revision: str | None) -> errors.PullbackError:
-    current = versions.describe_revision(status.version_name, status.canary.release)
-    return errors.PullbackError(
-        f"{status.canary.ref}: revision {revision} is not the current one, so nothing is changed; "
-        f"the canary has {current} now"
-    )
-
-
 def refuse_in_freeze(canary: Canary) -> errors.PullbackError:
     resume = messages.pullback_command("resume", canary.ref)
     return errors.PullbackError(f"{canary.ref} is {canary.freeze}; to let this release through: {resume}")
@@ -83,7 +69,8 @@ def require_analysis(status: CanaryStatus, revision: str | None) -> str:
     """The revision under analysis. Raises PullbackError if there is none, if it is not ``revision``, or if its traffic
     must not rise."""
     canary = status.canary
-    if canary.phase in PRIMARY_CHANGING or (canary.phase is CanaryPhase.SUCCEEDED and canary.is_named(revision)):
+    confirmations.require_seen(status, revision)
+    if canary.phase in PRIMARY_CHANGING or canary.phase is CanaryPhase.SUCCEEDED:
         raise errors.PullbackError(f"{canary.ref}: revision {canary.revision} is already promoted ({canary.phase})")
     if status.rollback is not None:
         raise errors.PullbackError(
@@ -97,11 +84,9 @@ def require_analysis(status: CanaryStatus, revision: str | None) -> str:
         raise errors.PullbackError(
             f"{canary.ref}: no revision is under analysis (phase {canary.phase or 'unknown'}{reason})"
         )
-    require_seen(status, revision)
     if status.succeeded:
-        raise errors.PullbackError(
-            f"{canary.ref}: revision {canary.revision} is superseded: its workload has a newer pod template"
-        )
+        problem = f"revision {canary.revision} is superseded: its workload has a newer pod template"
+        raise confirmations.refuse(status, problem)
     return canary.revision
 
 

@@ -113,14 +113,13 @@ class DashboardService:
             one for one in known
             if wanted.namespace in {None, one.canary.ref.namespace} and search in str(one.canary.ref).lower()
         ]  # fmt: skip
-        counts = Counter(one.health.state.value for one in chosen)
         found = [one for one in chosen if not wanted.attention or one.health.state in canary_health.NEEDS_ATTENTION]
         page = found[wanted.offset : wanted.offset + wanted.limit]
         return {
             "total": len(found),
             "offset": wanted.offset,
-            "states": {state.value: counts[state.value] for state in canary_health.HealthState},
-            "affectingUsers": sum(one.health.affects_users for one in chosen),
+            **_count(chosen),
+            "unfiltered": _count(known),
             "freezes": [one._asdict() for one in freezes.summarize(one.canary for one in chosen)],
             "namespaces": sorted({one.canary.ref.namespace for one in known}),
             "canaries": [self._row(one) async for one in iterate_in_slices(page)],
@@ -201,14 +200,20 @@ class DashboardService:
         if record is None:
             return None
         canary = self._store.canary(record.canary)
-        summary = read_summary(record, self._store, self._snapshots, self._summary_options)
+        named = dataclasses.replace(record, version=self._queries.find_version(record))
+        summary = read_summary(named, self._store, self._snapshots, self._summary_options)
         first_failure, last_request = await self._charts.first_failure_and_last_request(record)
         # Requests after the last scrape before 0% are unknown if their pod has ended before the next one.
         is_last = last_request is not None and last_request >= (record.timeline.zeroed_at or self._clock.now())
         revisions = (one for one in self._store.revisions(record.canary) if one.revision == record.revision)
         analysis = newest(one for one in revisions if one.started_at and one.started_at <= record.started_at)
         analysis = newest(await self._read_whole(filter(None, [analysis])))
-        return self._describe_rollback(record) | {
+        described = self._describe_rollback(record)
+        return described | {
+            "weight": self._snapshots.weight(canary) if canary is not None and described["current"] else None,
+            "weightBefore": _find_weight_before(record, analysis),
+            "isFinished": record.is_finished,
+            "releasedReason": record.released_reason or None,
             "now": timestamp(self._clock.now()),
             "state": summary.state.value,
             "title": summary.title,
@@ -251,12 +256,27 @@ class DashboardService:
             "version": names["versionName"],
             "stable": names["stableName"],
             "weight": self._queries.weight(canary),
+            "isWeightKnown": self._snapshots.weight(canary) is not None,
             "isZeroUnproved": self._queries.is_zero_unproved(canary),
             "weightBefore": self._weight_before(canary),
             "stage": self._context.stage(canary),
             "rollback": self._context.active_rollback(canary),
             "health": health_document(health),
         }
+
+
+def _count(canaries: Ranking) -> dict[str, Any]:
+    counts = Counter(one.health.state for one in canaries)
+    return {
+        "states": {state.value: counts[state] for state in HealthState},
+        "affectingUsers": sum(one.health.affects_users for one in canaries),
+    }
+
+
+def _find_weight_before(record: Rollback, analysis: CanaryRevision | None) -> float | None:
+    """The rollback has no weights if it has changed no route itself. None if the weight is unknown."""
+    earlier = [one.weight for one in (analysis.weights if analysis else ()) if one.since < record.started_at]
+    return max((one.before for one in record.weights), default=earlier[-1] if earlier else None)
 
 
 def _alert_document(record: Rollback) -> dict[str, Any] | None:

@@ -25,6 +25,7 @@ from daemon.model.weights import FULL_PERCENT
 from daemon.oncall.notices.policy.alarms import is_switched_off
 from daemon.oncall.status.policy import revert_health, trust
 from daemon.oncall.status.policy.canary_health import CanaryHealth
+from daemon.oncall.status.policy.causes import progress
 from daemon.oncall.status.policy.diagnosis import diagnose
 from daemon.oncall.status.policy.pages import find_pages, find_pages_of_neighbors
 from daemon.oncall.status.policy.status_facts import HeldFix, StatusFacts
@@ -184,7 +185,7 @@ class HealthReader:
             held_fix=next(held_fixes, None),
             workload=workload,
             stable=stable,
-            gate=self._find_failed_acceptance(canary) or (self._next_gate(canary, weight or 0.0) if has_gate else None),
+            gate=self._find_failed_acceptance(canary) or (self._next_gate(canary, weight) if has_gate else None),
             pages=pages,
             pages_of_neighbors=find_pages_of_neighbors(canary, store.held_for_neighbors()),
             empty_routes=() if is_off else empty,
@@ -200,6 +201,7 @@ class HealthReader:
             harm_after_rollback=rollback_bake.find_harm(revisions, canary.revision, context.now()),
             has_ending_pods=is_draining(stable, context.now()),
             workload_version=store.version(canary),
+            is_daemon_stopped=trust.is_stopped(self._read_doubt()),
         )
 
     def _find_failed_acceptance(self, canary: Canary) -> GateAnswer | None:
@@ -210,13 +212,15 @@ class HealthReader:
         answers = (self._gates.preview(gate, canary) for gate in ACCEPTANCE_GATES if record.gate(gate) is not None)
         return next((one for one in answers if one.decision.reason is Reason.CHECK_FAILED), None)
 
-    def _next_gate(self, canary: Canary, weight: float) -> GateAnswer | None:
+    def _next_gate(self, canary: Canary, weight: float | None) -> GateAnswer | None:
         if canary.phase is CanaryPhase.WAITING:
             return self._gates.preview(WebhookType.CONFIRM_ROLLOUT, canary)
+        if progress.starts_again(canary, weight):
+            return None  # Flagger takes these steps without a question
         if canary.phase is CanaryPhase.WAITING_PROMOTION:
             return self._gates.preview(WebhookType.CONFIRM_PROMOTION, canary)
         steps = self._snapshots.weight_steps(canary)
-        is_last = bool(steps) and stages.next_step_weight(steps, weight) >= FULL_PERCENT
+        is_last = bool(steps) and stages.next_step_weight(steps, weight or 0.0) >= FULL_PERCENT
         kind = WebhookType.CONFIRM_PROMOTION if is_last else WebhookType.CONFIRM_TRAFFIC_INCREASE
         return self._gates.preview(kind, canary) if self._gates.context.is_asked(canary, kind) else None
 
@@ -228,6 +232,7 @@ def health_document(health: CanaryHealth) -> dict[str, Any]:
         "why": health.why,
         "causes": [{"name": name, "text": text} for name, text in health.causes],
         "course": health.course,
+        "quotes": list(health.quotes),
         "since": timestamp(health.since),
         "bakeEndsAt": timestamp(health.bake_ends_at),
         "isPromoting": health.is_promoting,

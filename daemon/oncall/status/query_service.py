@@ -22,8 +22,10 @@ from daemon.model.route import describe_shared_paths
 from daemon.model.stable_update import is_ahead_of_controller
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, is_same_weight
+from daemon.oncall.accounts.rollback_state import find_analysis
 from daemon.oncall.notices.policy import alarms, notice_plan, revision_notices
-from daemon.oncall.status.policy import canary_health, story, trust
+from daemon.oncall.status.policy import canary_health, deployed_version, story, trust
+from daemon.oncall.status.policy.deployed_version import DeployedVersion
 from daemon.release.gates.gate_service import GateService
 from daemon.rollback.policy import messages
 from daemon.rollback.reconcile_state import ReconcileStates, WebhookRecord
@@ -62,6 +64,18 @@ class CanaryStatus:
     succeeded: bool
     """Whether the workload has a newer pod template than this revision."""
     version_name: str = ""
+    deployed: DeployedVersion = dataclasses.field(default_factory=DeployedVersion)
+    revisions: Sequence[CanaryRevision] = ()
+
+    @property
+    def deployed_release(self) -> str:
+        """The value of ``--revision`` that means the deployed version."""
+        return deployed_version.name_release(self.canary, self.deployed, self.record)
+
+    @property
+    def last_good(self) -> str:
+        """The target of a revert of the canary's revision. Empty if the log of versions does not show it."""
+        return messages.name_target(self.canary, find_last_good(self.canary, self.revisions))
 
 
 class QueryService:
@@ -114,10 +128,11 @@ class QueryService:
             "controller": name_controller(canary),
             "phase": canary.phase.value,
             "revision": canary.revision,
-            "release": canary.release,
+            **self._describe_release(canary, record),
             "version": self.version(canary) or None,
             **self._describe_configuration(canary),
             "weight": weight,
+            "isWeightKnown": self._snapshots.weight(canary) is not None,
             "weightReason": weight_reason,
             "isZeroUnproved": self.is_zero_unproved(canary),
             "routes": [
@@ -152,6 +167,27 @@ class QueryService:
             "next": self._next_command(canary),
             "hooks": [_webhook_document(webhook) for webhook in state.hooks] if state else [],
         }  # fmt: skip
+
+    def _describe_release(self, canary: Canary, record: CanaryRevision | None) -> dict[str, Any]:
+        """``release`` confirms the version that the document shows. ``pending`` is the one that has replaced it."""
+        deployed = self._find_deployed(canary)
+        release = deployed_version.name_release(canary, deployed, record)
+        if not deployed_version.is_pending(canary, deployed):
+            return {"release": release, "pending": None}
+        return {"release": canary.release, "pending": {"versionName": deployed.name or None, "release": release}}
+
+    def _find_deployed(self, canary: Canary) -> DeployedVersion:
+        store = self._store
+        deployed = deployed_version.find_deployed(
+            canary=canary,
+            workload=store.workload(canary),
+            stable=store.stable_workload(canary),
+            revisions=store.revisions(canary.ref),
+            name=store.version(canary),
+        )
+        if deployed.is_unnamed:
+            return deployed
+        return dataclasses.replace(deployed, name=self.name_versions(canary)["versionName"] or "")
 
     def read_protection(self, canary: Canary) -> protection.ProtectionState:
         return trust.evaluate_protection(canary, self._clock.now(), self.read_doubt())
@@ -218,6 +254,8 @@ class QueryService:
             rollback=self._find_own_rollback(canary),
             succeeded=bool(template_hash) and record is not None and template_hash != record.template_hash,
             version_name=self.name_versions(canary)["versionName"] or "",
+            deployed=self._find_deployed(canary),
+            revisions=self._store.revisions(canary.ref),
         )
 
     def _find_own_rollback(self, canary: Canary) -> str | None:
@@ -262,7 +300,17 @@ class QueryService:
         """With the name that all texts give its version."""
         canary = self._store.canary(record.canary)
         recorded = canary.configuration.find_at(record.revision, record.started_at) if canary is not None else None
-        return rollback_document(record) | {"versionName": add_suffix(record.version, recorded) or None}
+        return rollback_document(record) | {"versionName": add_suffix(self.find_version(record), recorded) or None}
+
+    def find_version(self, record: Rollback) -> str:
+        """The version of a rollback. The record has it only when a daemon has accepted the request."""
+        if record.version or record.is_accepted:
+            return record.version
+        canary = self._store.canary(record.canary)
+        if canary is not None and record.revision in {"", canary.revision}:
+            return self.version(canary)
+        analysis = find_analysis(record, self._store.revisions(record.canary))
+        return analysis.version if analysis is not None else ""
 
     async def undelivered(self, channels: Sequence[str]) -> dict[str, int]:
         """Counts the rollbacks with undelivered notices for each of these channels. Rejected ones count for a day."""

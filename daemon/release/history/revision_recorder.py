@@ -34,7 +34,7 @@ from daemon.model.revision import (
     TimelineEntry,
     list_recent,
 )
-from daemon.model.rollback import Rollback, RollbackPhase
+from daemon.model.rollback import UNDONE_REVERT, Rollback, RollbackPhase, Trigger
 from daemon.model.route import OriginalValue, RouteStatus, list_zero_patches
 from daemon.model.stable_update import count_earlier_pods, is_ahead_of_controller
 from daemon.model.verdict import CanaryVerdict, VerdictResult, VerdictState
@@ -422,7 +422,12 @@ class TimelineObserver(Observer):
         for ref in missed.candidates:
             self._revision_recorder.add_entries(ref, CURRENT_REVISION, PendingEntries(missed_alerts=(missed,)))
 
-    def phase_changed(self, before: Rollback | None, after: Rollback) -> None:  # noqa: ARG002 - defined by Observer
+    def phase_changed(self, before: Rollback | None, after: Rollback) -> None:
+        is_first = before is not None and before.phase is RollbackPhase.PENDING
+        if is_first and after.trigger is Trigger.MANUAL and after.requested_by != UNDONE_REVERT:
+            request = f"{after.requested_by or 'a person'} requested a rollback: {after.reason}".removesuffix(": ")
+            entry = TimelineEntry(self._clock.now(), EntryKind.ACTION, f"rollback {after.name}", request)
+            self._add_entry(after.canary, entry)
         is_page = after.phase in {RollbackPhase.PENDING, RollbackPhase.FAILED} and is_page_after_promotion(after)
         event = "a page after the promotion" if is_page else _PHASES[after.phase]
         text = event + (f": {without_reason(after.message)}" if after.message else "")

@@ -128,7 +128,7 @@ def _build_patch(
     return StatusPatch(
         phase=progress.phase if progress.phase is not record.phase else None,
         revision=request.revision if is_first or (request.revision and not record.revision) else None,
-        version=snapshot.version or None if is_first else None,
+        version=succession.name_version(snapshot, request) or None if is_first else None,
         timeline=timeline,
         seconds_to_zero=None if seconds is None else round(max(0.0, seconds), 6),
         checksum=checksum if checksum != record.checksum else None,

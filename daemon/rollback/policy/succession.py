@@ -8,6 +8,7 @@ rollback can already have been for the pods of the next revision.
 import datetime
 from collections.abc import Iterable, Sequence
 
+from daemon.cluster.policy.revisions import ANALYSED_PHASES, is_template_replaced
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.decision import CanarySnapshot, RollbackRequest
 from daemon.model.revision import CanaryRevision
@@ -160,6 +161,18 @@ def find_unnoticed_template(canary: Canary, workload: Workload | None, revisions
     named = {one.template_hash for one in revisions if one.revision == canary.revision}
     is_new = bool(named) and workload.template_hash not in named
     return workload.template_hash if is_new and workload.ready_replicas > workload.earlier_pods else ""
+
+
+def name_replaced(canary: Canary, workload: Workload | None, record: CanaryRevision | None) -> str:
+    """The version of the canary's revision, if the workload has the next one. ``record`` is that of the revision."""
+    has_next = canary.phase in ANALYSED_PHASES and is_template_replaced(record, workload)
+    return record.version if record is not None and has_next else ""
+
+
+def name_version(snapshot: CanarySnapshot, request: RollbackRequest) -> str:
+    """The version that a rollback stops. It leaves a newer one alone, unless the pods of that one have served."""
+    replaced = "" if find_served_template(snapshot, request) else snapshot.traffic.replaced_version
+    return replaced or snapshot.version
 
 
 def find_served_template(snapshot: CanarySnapshot, request: RollbackRequest) -> str:

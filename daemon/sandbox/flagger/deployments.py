@@ -10,6 +10,7 @@ import uuid
 from collections.abc import Callable
 from datetime import datetime, timedelta
 
+from daemon.kubernetes.flagger.tracked_configs import digest_data
 from daemon.sandbox.flagger.api_client import (
     ApiClient,
     ApiError,
@@ -19,7 +20,7 @@ from daemon.sandbox.flagger.api_client import (
     object_path,
     resource_version,
 )
-from daemon.sandbox.flagger.canary import Canary, revision_hash
+from daemon.sandbox.flagger.canary import Canary
 from daemon.sandbox.flagger.timeline import DEPLOYMENT, FLAGGER_ANNOTATIONS, Timeline, deployment_text
 
 SELECTOR_LABELS = ("app", "name", "app.kubernetes.io/name")
@@ -60,7 +61,7 @@ class Deployments:
                 kind, name = _CONFIG_KINDS[field], source[field].get("name") or source[field]["secretName"]
                 found = await self._api.find(object_path("", "v1", canary.namespace, f"{kind}s", name))
                 if found is not None:
-                    configs[f"{kind}/{name}"] = revision_hash(found.get("data"))
+                    configs[f"{kind}/{name}"] = digest_data(found.get("data"))
         return configs
 
     async def selector(self, canary: Canary) -> tuple[str, str]:

@@ -1,16 +1,23 @@
 """An action is for the version that the person has seen, and for no other."""
 
 import asyncio
+import shlex
 
 import pytest
 
 from daemon.cli.output import terminal
+from tests.support.builders import objects as builders
+from tests.support.builders.analyses import STEEP
+from tests.support.cluster import argo_rollout_setup as argo
 from tests.support.cluster import discovered_canary
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.cli_runner import read
+from tests.support.cluster.daemon_runner import eventually
+from tests.support.cluster.daemon_with_flagger import AT_5, run_with_flagger
 from tests.support.cluster.finish_setup import CANARY, STABLE, image
 from tests.support.cluster.revert_setup import image as read_image
 from tests.support.cluster.revert_setup import promoted
+from tests.support.cluster.settings_setup import BAD, CONFIG_MAPS, config_map, with_good_setting
 
 pytestmark = pytest.mark.usefixtures("no_outage")
 
@@ -89,4 +96,118 @@ async def test_revert_keeps_a_fix_that_flagger_has_not_noticed(cluster, setup, p
         words = "revert", f"{setup.namespace}/podinfo", "--to", "podinfo:1", "--yes", "--wait", "0"
         code, _, errors = await pullback(*words, "--revision", seen)
         assert (code, "podinfo:3 was deployed after" in errors) == (1, True), errors
+        assert await read_image(system, "podinfo") == "podinfo:3"
+
+
+# -- before the controller has noticed the new version
+
+
+async def read_canary(pullback, name):
+    (canary,) = read("json", (await pullback("status", name, "-o", "json"))[1])["canaries"]
+    return canary
+
+
+def read_offer(errors):
+    """The arguments of the command with which a refusal ends."""
+    return shlex.split(errors.rpartition(": pullback ")[2])
+
+
+async def wait_for_record(pullback, name):
+    async def is_recorded():
+        return (await read_canary(pullback, name))["record"]
+
+    await eventually(is_recorded)
+
+
+async def test_every_action_is_refused_and_the_offered_rollback_works(cluster, setup, pullback, tmp_path):
+    name = f"{setup.namespace}/podinfo"
+    async with run_with_flagger(cluster, setup, tmp_path, until=AT_5, settings=STEEP) as system:
+        await wait_for_record(pullback, name)
+        seen = await system.revision()
+        await system.simulator.deploy("3")
+        before = (await system.simulator.canary())["spec"]
+        for action in ("promote --full", *reversed(ACTIONS)):
+            code, _, errors = await pullback(*action.split(), name, "--revision", seen)
+            assert (code, "the canary has version 3 now" in errors) == (1, True), (action, errors)
+        after = await system.simulator.canary()
+        assert (await setup.records(), after["spec"], await system.simulator.weights()) == ([], before, [50, 50])
+        assert "pullback.dev/paused" not in after["metadata"].get("annotations", {})
+
+        assert "The canary still gets 50% of the requests" in errors
+        code, _, errors = await pullback(*read_offer(errors))
+        assert (code, await system.simulator.weights()) == (0, [100, 0]), errors
+        record = await setup.record()
+        assert (record["spec"]["revision"], record["status"]["version"]) == (seen, "2"), "3 has had no pod"
+
+
+async def test_the_offered_name_outlasts_the_next_interval_but_not_the_next_version(cluster, setup, pullback, tmp_path):
+    name = f"{setup.namespace}/podinfo"
+    async with run_with_flagger(cluster, setup, tmp_path, until=AT_5, settings=STEEP) as system:
+        await wait_for_record(pullback, name)
+        await system.simulator.deploy("3")
+        shown = await read_canary(pullback, name)
+        assert (shown["versionName"], shown["pending"]["versionName"]) == ("2", "3")
+        pause = "pause", name, "--revision", shown["pending"]["release"]
+        await system.tick()
+        assert (await pullback(*pause))[0] == 0
+        await system.simulator.deploy("4")
+        code, _, errors = await pullback(*pause)
+        assert (code, "the canary has version 4 now" in errors) == (1, True), errors
+
+
+async def test_the_release_of_the_status_needs_no_record(setup, pullback):
+    """No daemon runs, so nothing else ties Flagger's revision to a pod template."""
+    await setup.add_canary()
+    name = f"{setup.namespace}/podinfo"
+    seen = (await read_canary(pullback, name))["release"]
+    assert (await pullback("resume", name, "--revision", seen))[0] == 0
+    await setup.merge(DEPLOYMENTS, "podinfo", {"spec": builders.deployment(setup.namespace, version="v3")["spec"]})
+    code, _, errors = await pullback("pause", name, "--revision", seen)
+    assert (code, "the canary has version v3" in errors) == (1, True), errors
+
+
+async def test_a_rollout_whose_controller_is_behind_is_not_rolled_back(setup, pullback):
+    await argo.create_release(setup, argo.BY_SERVICES)
+    name = f"{setup.namespace}/{argo.NAME}"
+    seen = (await read_canary(pullback, name))["release"]
+    template = {"metadata": {"labels": {"version": "v10"}}}
+    await setup.merge(argo.ROLLOUTS, argo.NAME, {"spec": {"template": template}})
+    code, _, errors = await pullback("rollback", name, "--reason", "test", "--wait", "0", "--revision", seen)
+    assert (code, "version v10" in errors, await setup.records()) == (1, True, []), errors
+
+
+async def test_new_data_in_a_config_map_is_noticed_before_flagger_notices_it(cluster, setup, pullback, tmp_path):
+    name = f"{setup.namespace}/podinfo"
+    async with with_good_setting(cluster, setup, tmp_path, pullback) as release:
+        seen = (await read_canary(pullback, name))["release"]
+        assert (await pullback("resume", name, "--revision", seen))[0] == 0
+        await setup.merge(CONFIG_MAPS, "settings", config_map("settings", BAD))
+        code, _, errors = await pullback("pause", name, "--revision", seen)
+        assert (code, "3 with new data in configmap/settings" in errors) == (1, True), errors
+        await release.system.tick_until("Progressing")
+        resume = "resume", *read_offer(errors)[1:]
+        assert (await pullback(*resume))[0] == 0, "the offer has the name that Flagger gives that release"
+
+
+async def test_a_refused_rollback_of_a_promoted_version_offers_its_revert(cluster, setup, pullback, tmp_path):
+    name = f"{setup.namespace}/podinfo"
+    async with with_good_setting(cluster, setup, tmp_path, pullback) as release:
+        await release.promote(4, BAD)
+        seen = (await read_canary(pullback, name))["release"]
+        code, out, _ = await pullback("rollback", name, "--reason", "slow")
+        assert (code, "To bring podinfo:3 back: pullback revert" in out) == (1, True), out
+        await release.deploy(5, BAD)
+        code, _, errors = await pullback("rollback", name, "--reason", "slow", "--revision", seen)
+        assert (code, "version 5" in errors) == (1, True), errors
+        code, _, errors = await pullback(*read_offer(errors), "--yes", "--wait", "0")
+        assert (code, await read_image(release.system, "podinfo")) == (0, "podinfo:3"), errors
+
+
+async def test_revert_names_a_fix_that_was_deployed_during_its_question(
+    cluster, setup, pullback, tmp_path, monkeypatch
+):
+    async with promoted(cluster, setup, tmp_path) as system:
+        act_during_question(monkeypatch, lambda: system.simulator.deploy("3"))
+        code, _, errors = await pullback("revert", f"{setup.namespace}/podinfo", "--wait", "0")
+        assert (code, "podinfo:3" in errors) == (1, True), errors
         assert await read_image(system, "podinfo") == "podinfo:3"

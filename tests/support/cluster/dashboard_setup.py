@@ -10,6 +10,7 @@ import aiohttp
 from daemon import settings
 from daemon.cli.commands import dashboard
 from daemon.sandbox.kubernetes_api import KubernetesApi
+from tests.support.builders.objects import Json
 from tests.support.cluster.api import CRDS, Cluster
 from tests.support.cluster.canary_setup import CanarySetup
 
@@ -29,15 +30,22 @@ class Release:
     folder: Path
 
     @contextlib.asynccontextmanager
-    async def serve_dashboard(self, user: str, server: str = "") -> AsyncIterator[str]:
+    async def serve_dashboard(self, user: str, server: str = "", port: int = 0, **groups: Json) -> AsyncIterator[str]:
         """``pullback dashboard`` of this user. Yields its address. ``server`` is a proxy of the API server."""
         kubeconfig = self.api.kubeconfig(self.folder / f"kubeconfig-{user}", user=user)
         kubeconfig.write_text(kubeconfig.read_text().replace(self.api.url, server or self.api.url))
-        given = settings.Settings()
-        kubernetes = given.kubernetes.model_copy(update={"kubeconfig": kubeconfig})
-        configured = given.model_copy(update={"kubernetes": kubernetes})
-        async with dashboard.serving(configured, [f"--kubeconfig={kubeconfig}"]) as access:
-            yield access.url
+        async with serve(kubeconfig, port, **groups) as url:
+            yield url
+
+
+@contextlib.asynccontextmanager
+async def serve(kubeconfig: Path, port: int = 0, **groups: Json) -> AsyncIterator[str]:
+    """``pullback dashboard`` with these groups of settings. Yields its address."""
+    given = settings.Settings.model_validate(groups)
+    kubernetes = given.kubernetes.model_copy(update={"kubeconfig": kubeconfig})
+    configured = given.model_copy(update={"kubernetes": kubernetes})
+    async with dashboard.serving(configured, [f"--kubeconfig={kubeconfig}"], port=port) as access:
+        yield access.url
 
 
 @contextlib.asynccontextmanager
@@ -64,11 +72,17 @@ async def _create(http: aiohttp.ClientSession, path: str, document: dict[str, ob
 
 @contextlib.asynccontextmanager
 async def open_dashboard(release: Release, user: str) -> AsyncIterator[aiohttp.ClientSession]:
+    """A client of this user's dashboard."""
+    async with release.serve_dashboard(user) as url, connect(url) as http:
+        yield http
+
+
+@contextlib.asynccontextmanager
+async def connect(url: str) -> AsyncIterator[aiohttp.ClientSession]:
     """A client that has opened the address which `pullback dashboard` prints."""
-    async with release.serve_dashboard(user) as url:
-        base = url.partition("/?")[0]
-        jar = aiohttp.CookieJar(unsafe=True)  # cookies of an IP address
-        async with aiohttp.ClientSession(base, cookie_jar=jar, headers={"Origin": base}) as http:
-            async with http.get(url) as response:
-                assert response.status == 200, await response.text()
-            yield http
+    base = url.partition("/?")[0]
+    jar = aiohttp.CookieJar(unsafe=True)  # cookies of an IP address
+    async with aiohttp.ClientSession(base, cookie_jar=jar, headers={"Origin": base}) as http:
+        async with http.get(url) as response:
+            assert response.status == 200, await response.text()
+        yield http

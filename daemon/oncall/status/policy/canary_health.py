@@ -9,6 +9,7 @@ from daemon.model.decision import has_no_pods
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback, Trigger
 from daemon.oncall.accounts import rollbacks
+from daemon.oncall.accounts.words import sentence
 
 
 class HealthState(enum.StrEnum):
@@ -69,6 +70,8 @@ class CanaryHealth:
     """The name and the sentences of each cause, the most urgent first. ``why`` consists of them and ``course``."""
     course: str = ""
     """How the release goes on. Empty if a cause stops it."""
+    quotes: tuple[str, ...] = ()
+    """The words of people in ``why``. No reader may change them."""
 
     @property
     def rank(self) -> tuple[bool, int, float]:
@@ -110,4 +113,7 @@ def began_at(rollback: Rollback) -> datetime.datetime:
 
 
 def describe_cause(rollback: Rollback) -> str:
+    """Unlike a message, a page has space for all words of a person."""
+    if rollback.trigger is Trigger.MANUAL and rollback.alert is None:
+        return sentence(rollbacks.quote_request(rollback))
     return rollbacks.describe_cause(rollback)

@@ -6,6 +6,7 @@ The most urgent cause gives the state and the next steps. ``why`` names every ca
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from daemon.model.account import Advice
+from daemon.model.rollback import Trigger
 from daemon.oncall.status.policy.canary_health import NEEDS_ATTENTION, NO_PROBLEM, CanaryHealth, HealthState
 from daemon.oncall.status.policy.causes import (
     alerts,
@@ -115,7 +116,16 @@ def diagnose(facts: StatusFacts) -> CanaryHealth:
         is_promoting=facts.is_promoting and state is HealthState.PROGRESSING,
         causes=causes,
         course=course,
+        quotes=_list_quotes(facts),
     )
+
+
+def _list_quotes(facts: StatusFacts) -> tuple[str, ...]:
+    canary = facts.canary
+    quotes = [canary.paused_reason, canary.freeze.reason if canary.freeze is not None else ""]
+    if facts.rollback is not None and facts.rollback.trigger is Trigger.MANUAL:
+        quotes.append(facts.rollback.reason)
+    return tuple(filter(None, quotes))
 
 
 def _rank(finding: Finding) -> tuple[int, bool]:

@@ -17,7 +17,8 @@ from daemon.oncall.accounts.rollback_state import find_analysis
 def is_of_present_release(record: Rollback, canary: Canary | None, revisions: Iterable[CanaryRevision]) -> bool:
     """False once another revision has begun, or another attempt of this one."""
     if canary is None or canary.revision != record.revision:
-        return False
+        # A request that names no revision gets the present one when a daemon accepts it.
+        return canary is not None and not record.revision and not record.is_finished
     analysis, ended_at = find_analysis(record, revisions), record.timeline.completed_at
     is_retried = (
         ended_at is not None and analysis is not None and analysis.began_at > record.started_at + MIN_RUN_INTERVAL

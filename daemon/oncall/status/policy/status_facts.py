@@ -73,6 +73,7 @@ class StatusFacts:
     has_ending_pods: bool = dataclasses.field(default=False, kw_only=True)
     """The last pods that stable has replaced can still answer requests."""
     workload_version: str = dataclasses.field(default="", kw_only=True)
+    is_daemon_stopped: bool = dataclasses.field(default=False, kw_only=True)
 
     @property
     def has_pending_version(self) -> bool:

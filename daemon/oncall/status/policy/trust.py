@@ -10,6 +10,7 @@ import enum
 from typing import Any
 
 from daemon.model import protection
+from daemon.model.account import Advice
 from daemon.model.canary import Canary
 from daemon.model.data_gap import DataGap
 from daemon.oncall.accounts.rollbacks import set_to_zero
@@ -42,6 +43,8 @@ class Doubt:
     kind: DoubtKind
     detail: str
     since: datetime.datetime | None = None
+    command: str = ""
+    """Shows the pods of a daemon that does not run."""
 
     @property
     def headline(self) -> str:
@@ -71,12 +74,26 @@ def find_doubt(gap: DataGap | None, about_daemon: Doubt | None, now: datetime.da
 def describe_stopped(namespace: str, since: datetime.datetime, now: datetime.datetime) -> Doubt:
     age = describe_duration((now - since).total_seconds())
     detail = f"no replica of Pullback has been active for {age}, so nothing is rolled back"
-    return Doubt(DoubtKind.NO_DAEMON, f"{detail}; see `kubectl -n {namespace} get pods`", since)
+    command = f"kubectl -n {namespace} get pods"
+    return Doubt(DoubtKind.NO_DAEMON, f"{detail}; see `{command}`", since, command)
+
+
+def is_stopped(doubt: Doubt | None) -> bool:
+    """Whether it is known that no daemon runs."""
+    return doubt is not None and doubt.kind is DoubtKind.NO_DAEMON
+
+
+def describe_rollbacks(doubt: Doubt | None) -> str:
+    """Whether alerts still cause rollbacks, for the result of a pause."""
+    if is_stopped(doubt):
+        return "no daemon runs, so nothing rolls the canary back; start the daemon"
+    is_known = doubt is None or doubt.kind is DoubtKind.NO_LEADER
+    return f"alerts still roll the canary back{'' if is_known else ' if a daemon runs'}"
 
 
 def evaluate_protection(canary: Canary, now: datetime.datetime, doubt: Doubt | None) -> protection.ProtectionState:
     """What is known to be missing stays missing in a doubt."""
-    found = protection.evaluate(canary, now, is_running=doubt is None or doubt.kind is not DoubtKind.NO_DAEMON)
+    found = protection.evaluate(canary, now, is_running=not is_stopped(doubt))
     if doubt is None or found.state is not protection.State.PROTECTED:
         return found
     return protection.ProtectionState(protection.State.UNKNOWN, doubt.headline[0].lower() + doubt.headline[1:])
@@ -84,16 +101,33 @@ def evaluate_protection(canary: Canary, now: datetime.datetime, doubt: Doubt | N
 
 def withhold_assurance(canary: Canary, health: CanaryHealth, doubt: Doubt | None) -> CanaryHealth:
     """Trouble is told as always. But nobody can promise that there is none, or that a release goes on by itself."""
-    is_abandoned = health.state is HealthState.ROLLING_BACK and "rollback" in dict(health.causes)
-    if is_abandoned and doubt is not None and doubt.kind is DoubtKind.NO_DAEMON:
-        step = set_to_zero(canary)
-        return dataclasses.replace(health, next_step=step.text, command=step.command)
-    if doubt is None or health.state in NEEDS_ATTENTION or health.command:
+    if doubt is None:
         return health
     unknown = "Problems can go unnoticed."
+    why = health.why.removesuffix(health.course) + health.course.replace(NO_PROBLEM, unknown)
+    health = dataclasses.replace(health, why=why, course=health.course.replace(NO_PROBLEM, unknown))
+    if is_stopped(doubt):
+        return _advise_start(canary, health, doubt)
+    if health.state in NEEDS_ATTENTION or health.command or health.causes:
+        return health
+    return dataclasses.replace(health, next_step=f"{doubt.headline}. Correct that first.")
+
+
+def _advise_start(canary: Canary, health: CanaryHealth, doubt: Doubt) -> CanaryHealth:
+    """The usual steps wait for the daemon, or promise what it does. Only one that ends harm without it comes first."""
+    start = Advice("Start the daemon. This command shows its pods.", doubt.command)
+    plan = set_to_zero(canary).command
+    is_abandoned = health.state is HealthState.ROLLING_BACK and "rollback" in dict(health.causes)
+    if health.affects_users and health.command.startswith("pullback revert "):
+        steps = [Advice(health.next_step, health.command), start]
+    elif is_abandoned or (health.affects_users and canary.is_under_analysis):
+        steps = [Advice("Start the daemon, or set the canary to 0% with the commands that this one prints.", plan)]
+    elif canary.is_under_analysis and health.state is not HealthState.ROLLED_BACK:
+        steps = [start, Advice("If the canary harms users, set it to 0% with the commands that this one prints.", plan)]
+    else:
+        steps = [start]
+    step, *others = steps
+    alternative = next(((other.lead_in, other.command) for other in others), None)
     return dataclasses.replace(
-        health,
-        why=health.why.replace(NO_PROBLEM, unknown),
-        course=health.course.replace(NO_PROBLEM, unknown),
-        next_step=health.next_step if health.causes else f"{doubt.headline}. Correct that first.",
+        health, next_step=step.text, command=step.command, alternative=alternative, further_steps=()
     )

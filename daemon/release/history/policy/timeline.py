@@ -177,6 +177,7 @@ _PEOPLE = {
     "paused": "Paused",
     "resumed": "Resumed",
     "advance": "Soak times skipped",
+    "rollback": "Rollback requested",
     "approval": "Approved",
     "approval withdrawn": "Approval withdrawn",
 }

@@ -23,6 +23,7 @@ from tests.support.cluster import gitops_setup
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS, CanarySetup
 from tests.support.cluster.daemon_runner import Daemon, eventually, running
+from tests.support.cluster.daemon_with_flagger import get_canary
 from tests.support.cluster.revert_setup import image, promoted, ticking
 from tests.support.cluster.settings_setup import BAD, GOOD, with_good_setting
 from tests.support.cluster.shared_cluster import (
@@ -487,3 +488,20 @@ async def test_the_button_has_the_target_of_the_printed_command(cluster, setup, 
         await slack.click(message, "Revert", ADA)
         assert "Nothing is changed" in await workspace.refusal()
         assert (await image(release.system, "podinfo-primary"), await release.read_mode()) == ("podinfo:3", GOOD)
+
+
+async def test_a_dialog_ends_no_rollback_after_the_next_deployment(shared_cluster, workspace, tmp_path):
+    slack, setup = workspace.slack, workspace.setup
+    async with shared_cluster.running(notices=channels(slack, tmp_path)) as daemon:
+        await connected(slack)
+        view = await workspace.dialog(await workspace.roll_back(daemon), "Release")
+        await setup.merge(DEPLOYMENTS, "podinfo", {"spec": builders.deployment(setup.namespace, version="v10")["spec"]})
+
+        async def is_pending():
+            return (await get_canary(daemon, setup.namespace))["pending"]
+
+        await eventually(is_pending)
+        await slack.confirm(view, ADA, "wrong alert")
+        refusal = await workspace.refusal()
+        assert ("the canary has version v10 now" in refusal, "pullback release" in refusal) == (True, False), refusal
+        assert "pullback.dev/released-by" not in (await setup.record())["metadata"]["annotations"]

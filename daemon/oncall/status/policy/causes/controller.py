@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 
 from daemon.cluster.policy.standstill import Obstacle
+from daemon.model.account import Advice
 from daemon.oncall.accounts import standstills
 from daemon.oncall.status.policy.canary_health import HealthState
-from daemon.oncall.status.policy.causes.finding import Finding
+from daemon.oncall.status.policy.causes.finding import Finding, tell
 from daemon.oncall.status.policy.status_facts import StatusFacts
 
 
@@ -20,6 +21,10 @@ def find_standstill(facts: StatusFacts) -> Iterator[Finding]:
         return
     if standstill.obstacle is Obstacle.UNKNOWN and (facts.refusal is not None or facts.limit.obstacles):
         return  # the cause is known after all, although no record has the answer of the gate
+    if standstill.obstacle is Obstacle.UNKNOWN and facts.is_daemon_stopped and facts.canary.own_webhooks:
+        why = f"{facts.canary.controller} takes no step, because no daemon answers it."
+        yield Finding(HealthState.BLOCKED, tell(why, Advice("Start the daemon.")), standstill.since)
+        return
     # A manual approval is a planned part of a release, like a pause step of a Rollout.
     state = HealthState.PROGRESSING if standstill.obstacle is Obstacle.TEAM_GATE else HealthState.BLOCKED
     yield Finding(state, standstills.describe(standstill, facts.canary, facts.stable), standstill.since)

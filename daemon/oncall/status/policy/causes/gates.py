@@ -77,7 +77,8 @@ def find_failed_check(facts: StatusFacts) -> Iterator[Finding]:
 
 def find_missing_approval(facts: StatusFacts) -> Iterator[Finding]:
     if facts.gate is not None and _read_refusal(facts) in _APPROVAL and not awaits_finish(facts):
-        account = tell(releases.explain_gate(facts.gate.decision.detail), releases.approve(facts.canary.ref))
+        why = releases.explain_missing_approval(facts.gate.decision.reason, facts.gate.decision.detail)
+        account = tell(why, releases.approve(facts.canary.ref))
         yield Finding(HealthState.WAITING_FOR_APPROVAL, account, _find_closing_time(facts))
 
 

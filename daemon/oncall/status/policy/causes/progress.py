@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from daemon.cluster.policy.revert_targets import find_restored
 from daemon.model.account import Account, Advice
+from daemon.model.canary import Canary, CanaryPhase
 from daemon.model.decision import Reason
 from daemon.model.protection import State
 from daemon.model.stable_update import count_earlier_pods
@@ -64,6 +65,11 @@ def awaits_finish(facts: StatusFacts) -> bool:
     return not facts.canary.has_controller and is_same_weight(facts.weight or 0.0, FULL_PERCENT)
 
 
+def starts_again(canary: Canary, weight: float | None) -> bool:
+    """Whether a release has lost its traffic while it awaited its promotion. Flagger keeps the phase then."""
+    return canary.phase is CanaryPhase.WAITING_PROMOTION and weight == 0 and bool(canary.weight_steps)
+
+
 def is_revert(facts: StatusFacts) -> bool:
     """``promote --full`` skips the analysis too, but leaves no revert in the workload."""
     return facts.canary.analysis_skipped is not None and (facts.workload is None or facts.workload.revert is not None)
@@ -85,6 +91,11 @@ def _describe_analysis(facts: StatusFacts) -> Account:
         return tell("A person has skipped the remaining steps.", Advice("Wait for the promotion."))
     if awaits_finish(facts):
         return tell("The canary has all requests.", releases.make_stable(canary.ref))
+    if starts_again(canary, facts.weight):
+        step = (
+            f"Wait. At its next interval, {canary.controller} starts the release again at {canary.weight_steps[0]:g}%."
+        )
+        return tell("The canary is back at 0%, so it must pass its steps again before the promotion.", Advice(step))
     if controller.traits.uses_gates:
         return _describe_next_gate(facts)
     why = _UNREACHED if canary.has_unreached_pods else ""
@@ -104,7 +115,7 @@ def _describe_next_gate(facts: StatusFacts) -> Account:
     if refusal is None:
         return tell("", _CONTINUES)
     detail = releases.explain_gate(refusal.detail)
-    if refusal.reason is Reason.SOAKING:
+    if refusal.reason is Reason.SOAKING and not facts.is_daemon_stopped:
         return tell(f"The canary is under observation. {detail}", _CONTINUES)
     return tell(detail, Advice("The release waits until that changes."))
 
@@ -113,7 +124,9 @@ def _describe_bake(facts: StatusFacts) -> str:
     if facts.bake_ends_at is None:
         return ""
     end = f"{facts.bake_ends_at:%Y-%m-%d %H:%M:%SZ}"
-    if facts.last_verdict.memory.baselines and facts.canary.overrule is None:
+    if facts.is_daemon_stopped:
+        bake = f"Its bake lasts until {end}, but no daemon watches it."
+    elif facts.last_verdict.memory.baselines and facts.canary.overrule is None:
         bake = f"Pullback watches it until {end}."
     else:
         bake = f"Its bake lasts until {end}. Pullback does not compare its requests, so only an alert shows errors."

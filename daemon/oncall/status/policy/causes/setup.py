@@ -12,10 +12,12 @@ from daemon.oncall.status.policy.status_facts import StatusFacts
 
 
 def find_unreached_webhook(facts: StatusFacts) -> Iterator[Finding]:
-    if facts.silence is not None and facts.is_running:
-        yield Finding(
-            HealthState.BLOCKED, releases.describe_silence(facts.silence, facts.canary.ref), facts.silence.since
-        )
+    if facts.silence is None or not facts.is_running:
+        return
+    account = releases.describe_silence(facts.silence, facts.canary.ref)
+    if facts.is_daemon_stopped:
+        account = tell("The release does not advance, because no daemon answers Flagger.", Advice("Start the daemon."))
+    yield Finding(HealthState.BLOCKED, account, facts.silence.since)
 
 
 def find_missing_protection(facts: StatusFacts) -> Iterator[Finding]:

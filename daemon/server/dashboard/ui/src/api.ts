@@ -3,21 +3,32 @@
 // Every request has a time limit. No tab keeps a connection open: a browser has only six for all tabs of one server.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { serverTime, setServerTime } from "./format";
-import type { Changes, Doubt } from "./types";
+import type { Changes, Doubt, Offer } from "./types";
 
 const POLL_MS = 1_000;
 const HIDDEN_POLL_MS = 10_000; // A hidden tab shows only its title.
 const CHANGES_SECONDS = 5;
 const READ_SECONDS = 15;
 const MIN_RELOAD_MS = 400;
+const NO_DATA = "This page has no current data";
+const SIGNED_OUT = "This page is no longer signed in";
 
 // Control characters, and characters that change the direction of the text after them: a name must not look like another.
 const INVISIBLE = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
 export class RequestError extends Error {
-  constructor(readonly status: number, message: string) {
+  constructor(readonly status: number, message: string, readonly offer?: Offer) {
     super(message);
   }
+}
+
+let server = "Pullback";
+let remedy = "";
+
+/** From now on, errors name the command on this computer, so that nobody suspects the daemon. */
+export function nameLocalServer(): void {
+  server = "`pullback dashboard`";
+  remedy = " If it has ended, start it again, and open the address that it prints.";
 }
 
 /** Status 0 of an error means that no answer has arrived. */
@@ -37,15 +48,15 @@ export async function request<T>(path: string, body?: unknown, seconds = READ_SE
     response = await fetch(url, { credentials: "same-origin", cache: "no-store", signal, ...options });
     text = await response.text();
   } catch {
-    throw new RequestError(0, signal.aborted ? `Pullback has not answered within ${seconds} s.` : "Pullback does not answer.");
+    throw new RequestError(0, signal.aborted ? `${server} has not answered within ${seconds} s.` : `${server} does not answer.${remedy}`);
   }
   let document;
   try {
     document = JSON.parse(text, (_, value) => (typeof value === "string" ? value.replace(INVISIBLE, "") : value));
   } catch {
-    throw new RequestError(response.status, `Pullback answered with status ${response.status}.`);
+    throw new RequestError(response.status, `${server} answered with status ${response.status}.`);
   }
-  if (!response.ok) throw new RequestError(response.status, document.error ?? `Status ${response.status}`);
+  if (!response.ok) throw new RequestError(response.status, document.problem ?? document.error ?? `Status ${response.status}`, document.offer);
   return document;
 }
 
@@ -88,11 +99,13 @@ class Live {
     this.isAsking = true;
     clearTimeout(this.timer);
     // A browser stops the timers of a tab in the background, and a computer sleeps.
-    if (this.last && !document.hidden && serverTime() - Date.parse(this.last.now) > 2 * HIDDEN_POLL_MS) this.lose("This page was not active.");
+    if (this.last && !document.hidden && serverTime() - Date.parse(this.last.now) > 2 * HIDDEN_POLL_MS) this.lose(NO_DATA, "This page was not active. It keeps trying");
     try {
       this.receive(await request<Changes>(`/api/v1/changes?after=${this.last?.position ?? 0}`, undefined, CHANGES_SECONDS));
     } catch (error) {
-      this.lose((error as RequestError).message);
+      const { status, message } = error as RequestError;
+      if (status === 401) this.lose(SIGNED_OUT, remedy ? `${server} has started again, with a new secret. Open the address that it has printed` : "Load the page again, and sign in");
+      else this.lose(NO_DATA, `${message} The page keeps trying`);
     }
     this.isAsking = false;
     this.timer = window.setTimeout(this.ask, document.hidden ? HIDDEN_POLL_MS : POLL_MS);
@@ -108,10 +121,9 @@ class Live {
     if (changed === null || changed.length > 0) this.listeners.forEach((listener) => listener(changed));
   }
 
-  private lose(problem: string): void {
-    if (this.trust.doubt?.kind === "no-answer") return;
+  private lose(headline: string, detail: string): void {
     const since = this.last?.doubt?.kind === "outdated" ? this.last.doubt.since : this.last?.now ?? null;
-    const doubt: Doubt = { kind: "no-answer", headline: "This page has no current data", detail: `${problem} The page keeps trying`, since };
+    const doubt: Doubt = { kind: "no-answer", headline, detail, since };
     this.set({ isKnown: true, doubt, warning: null });
   }
 

@@ -6,7 +6,8 @@ import { Comparison, CountedUntil, MeasuredSeries } from "./comparison";
 import { Evidence } from "./evidence";
 import { Pods, Stages } from "./release";
 import { Ago, Badge, Clock, Loading, NextStep, Problem, Summary, Table, Traffic } from "./components";
-import { STATES, clock, duration, milliseconds, percent, rate, rollbackLink, serverTime, splitFirstSentence, timeZone, toneOf, withoutCode, withoutStatistics } from "./format";
+import { STATES, clock, duration, milliseconds, percent, rate, rollbackLink, serverTime, timeZone, toneOf } from "./format";
+import { Text, splitFirstSentence, withoutCode, withoutStatistics } from "./text";
 import { oldCanary } from "./trust";
 import type { Canary, CanaryCharts, Criterion, Entry, Marker, Pair, Points, Revision, Session } from "./types";
 
@@ -32,10 +33,10 @@ const KINDS: Record<string, { sign: string; tone: string; name: string }> = {
 export function CanaryPage({ namespace, name, session }: { namespace: string; name: string; session: Session | null }) {
   const path = `/api/v1/canaries/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
   const { data: answer, error, isOld, reload } = useAnswer<Canary>(`${path}?details=recent`, { canary: `${namespace}/${name}` });
-  if (answer === null) return <main>{error ? <Problem error={error} what="canary" /> : <Loading />}</main>;
+  if (answer === null || error?.status === 404) return <main>{error ? <Problem error={error} what="canary" /> : <Loading />}</main>;
   const data = isOld ? oldCanary(answer) : answer;
   const rollback = data.rollbacks.find((one) => one.current);
-  const [headline, why] = splitFirstSentence(data.health.why);
+  const [headline, why] = splitFirstSentence(data.health.why, data.health.quotes);
   return (
     <main>
       <header class="title">
@@ -44,7 +45,7 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
           {data.revision && <>, revision <code>{data.revision}</code></>}</p>
       </header>
       {error && <Problem error={error} what="canary" hasData />}
-      <Summary tone={toneOf(data.health)} headline={headline} why={why} since={data.health.since}
+      <Summary tone={toneOf(data.health)} headline={headline} why={why} quotes={data.health.quotes} since={data.health.since}
         traffic={<Traffic canary={{ ...data, version: data.versionName, stable: data.stableName }} />} next={<>
           <NextStep health={data.health} actions={session?.actions} />
           {rollback && data.health.state !== "idle" &&
@@ -52,6 +53,8 @@ export function CanaryPage({ namespace, name, session }: { namespace: string; na
         </>}>
         {session !== null && <Actions canary={data} session={session} done={reload} />}
       </Summary>
+      {data.pending && <p class="notice"><bdi>{data.pending.versionName ?? "Another version"}</bdi> is deployed, and {data.controller} has
+        not begun its release.</p>}
       {data.configChanges.length > 0 && <p>The release has changed {data.configChanges.join(", ")}.</p>}
       <Stages canary={data} />
       <Comparison rows={data.comparison} until={data.countedUntil} />
@@ -72,10 +75,10 @@ function Protection({ canary }: { canary: Canary }) {
   return (
     <section aria-labelledby="protection">
       <h2 id="protection">Protection</h2>
-      <p><b>{state}{signals.length > 0 && ` by ${signals.join(" and ")}`}</b>: {detail}.</p>
-      {coverage && <p>{coverage.text}.{!fix && coverage.remedy && ` To see more, ${coverage.remedy}.`}</p>}
-      {limits?.map((limit) => <p key={limit}>{limit}</p>)}
-      {fix && <p>To fix it: {fix}.</p>}
+      <p><b>{state}{signals.length > 0 && ` by ${signals.join(" and ")}`}</b>: <Text text={detail} />.</p>
+      {coverage && <p>{coverage.text}.{!fix && coverage.remedy && <Text text={` To see more, ${coverage.remedy}.`} />}</p>}
+      {limits?.map((limit) => <p key={limit}><Text text={limit} /></p>)}
+      {fix && <p>To fix it: <Text text={fix} />.</p>}
     </section>
   );
 }
@@ -102,7 +105,7 @@ function Charts({ canary, path }: { canary: Canary; path: string }) {
   const weights = useMemo<Line[]>(() => {
     // The range of one revision can begin one step before it, when the previous one can have had all requests.
     const revisions = span === "revision" || span === "problem" ? canary.revisions.slice(0, 1) : canary.revisions;
-    return [{ side: "canary", points: weightsAt(revisions, times), present: until === null ? [canary.weight] : undefined, stepped: true }];
+    return [{ side: "canary", points: weightsAt(revisions, times), present: until === null ? [canary.isWeightKnown ? canary.weight : null] : undefined, stepped: true }];
   }, [canary, times, span]);
   const markers = useMemo<Mark[]>(() => canary.markers.filter((one) => one.tone !== "quiet")
     .map((one) => ({ time: Date.parse(one.at) / 1000, tone: one.tone })), [canary]);
@@ -120,7 +123,7 @@ function Charts({ canary, path }: { canary: Canary; path: string }) {
         {weights[0]!.points?.some((one) => one !== null) && <Chart title="Weight" times={times} markers={markers} lines={weights} format={percent} height={90} />}
         {data.measured && (data.problem || span === "problem" || span === "revision")
           ? <><MeasuredSeries measured={data.measured} times={times} markers={markers} /><CountedUntil time={canary.countedUntil} /></>
-          : data.problem ? <p class="notice">{data.problem}</p> : <Series data={data} present={present} times={times} markers={markers} isPast={canary.health.state === "rolled-back"} />}
+          : data.problem ? <p class="notice"><Text text={data.problem} /></p> : <Series data={data} present={present} times={times} markers={markers} isPast={canary.health.state === "rolled-back"} />}
         {data.criteria?.map((one) => <CriterionChart key={one.name} criterion={one} times={times} markers={markers}
           present={present && (present.criteria.find((other) => other.name === one.name) ?? NO_PAIR)} />)}
       </>}
@@ -281,14 +284,14 @@ function Checks({ canary }: { canary: Canary }) {
         : <Table head={["Check", "Result", "Value and limit", "Measured"]} rows={checks.map((one) => ({
           key: `${one.gate} ${one.name}`,
           cells: [<>{one.name}<br /><span class="quiet">{GATES[one.gate] ?? one.gate}</span></>,
-            <span class={`tag ${RESULT_TAGS[one.state] ?? ""}`}>{one.state}</span>, one.detail, <Ago time={one.at} />],
+            <span class={`tag ${RESULT_TAGS[one.state] ?? ""}`}>{one.state}</span>, <Text text={one.detail} />, <Ago time={one.at} />],
         }))} />}
       {answers.length > 0 && <details open={["blocked", "waiting-for-approval"].includes(canary.health.state)}>
         <summary>What Pullback answers the controller now</summary>
         <Table head={["Question of the controller", "Answer", "Reason"]} rows={answers.map(({ key, label, gate }) => ({
           key,
           cells: [<>{label}<br /><code class="quiet">{key}</code></>,
-            <span class={`tag ${gate.open ? "good" : "warn"}`}>{gate.open ? "Yes" : "No"}</span>, withoutStatistics(gate.detail)],
+            <span class={`tag ${gate.open ? "good" : "warn"}`}>{gate.open ? "Yes" : "No"}</span>, <Text text={withoutStatistics(gate.detail)} quotes={canary.health.quotes} />],
         }))} />
       </details>}
     </section>
@@ -343,7 +346,7 @@ function TimelineEntry({ entry }: { entry: Entry }) {
     <li>
       <Clock time={entry.at} />
       <span class={`kind ${isGood ? "quiet" : tone}`}><span aria-hidden="true">{sign}</span> {name}</span>
-      <span>{withoutStatistics(entry.text).replace(" -> ", " → ")}{entry.count > 1 && <span class="quiet"> ({entry.count} times{entry.last && <>, last at <Clock time={entry.last} /></>})</span>}</span>
+      <span>{entry.isByPerson ? entry.text : <Text text={withoutStatistics(entry.text).replace(" -> ", " → ")} />}{entry.count > 1 && <span class="quiet"> ({entry.count} times{entry.last && <>, last at <Clock time={entry.last} /></>})</span>}</span>
     </li>
   );
 }
@@ -373,7 +376,8 @@ function Rollbacks({ canary }: { canary: Canary }) {
       <Table head={["Received", "Version", "Reason", "Phase", "0% after"]} rows={canary.rollbacks.map((one) => ({
         key: one.name,
         cells: [<a href={rollbackLink(one.namespace, one.name)}><Clock time={one.received} /></a>, one.versionName ?? one.revision,
-          withoutStatistics(withoutCode(one.reason, one.trigger)), one.dryRun ? "Dry run" : one.isPage ? "Page after the promotion" : one.phase,
+          one.trigger === "Manual" ? one.reason : <Text text={withoutStatistics(withoutCode(one.reason))} />,
+          one.dryRun ? "Dry run" : one.isPage ? "Page after the promotion" : one.phase,
           one.secondsToZero === null ? "–" : duration(one.secondsToZero)],
       }))} />
     </section>

@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { type RequestError, useTrust } from "./api";
 import { STATES, clock, duration, percent, serverTime, timeZone, toneOf, useTicks } from "./format";
+import { Text } from "./text";
 import type { CanaryRow, Health } from "./types";
 
 export function Badge({ health }: { health: Health }) {
@@ -32,6 +33,16 @@ export function Since({ time }: { time: string }) {
 /** Which part of the requests goes to which version. */
 export function Traffic({ canary }: { canary: CanaryRow }) {
   const { weight, weightBefore, version, stable } = canary;
+  const isBetweenReleases = canary.health.state === "idle" && canary.phase !== "Unknown";
+  if (!canary.isWeightKnown && !isBetweenReleases) return (
+    <div class="traffic">
+      <div class="bar" aria-hidden="true" />
+      <div class="legend">
+        <span><i class="key stable" />Stable {stable && <bdi>{stable}</bdi>}</span>
+        <span><i class="key canary" />Canary {version && <bdi>{version}</bdi>} <b>share unknown</b></span>
+      </div>
+    </div>
+  );
   const isUnproved = weight === 0 && canary.isZeroUnproved;
   const wasReduced = canary.health.state === "rolled-back" && weightBefore !== null && weightBefore > weight;
   return (
@@ -68,15 +79,15 @@ export function Command({ text }: { text: string }) {
 }
 
 /** The answers for a person on call: what happened, why, since when, where the traffic is, and what to do next. */
-export function Summary({ tone, headline, why, since, traffic, next, children }: {
-  tone: string; headline?: string; why: string; since: string | null; traffic: ComponentChildren; next: ComponentChildren;
+export function Summary({ tone, headline, why, quotes, since, traffic, next, children }: {
+  tone: string; headline?: string; why: string; quotes: string[]; since: string | null; traffic: ComponentChildren; next: ComponentChildren;
   children?: ComponentChildren;
 }) {
   return (
     <section class={`summary ${tone}`} aria-label="Summary">
       <dl class={since ? "" : "timeless"}>
-        {headline && <div class="wide headline"><dt>What happened</dt><dd>{headline}</dd></div>}
-        {why && <div class="wide"><dt>Why</dt><dd>{why}</dd></div>}
+        {headline && <div class="wide headline"><dt>What happened</dt><dd><Text text={headline} quotes={quotes} /></dd></div>}
+        {why && <div class="wide"><dt>Why</dt><dd><Text text={why} quotes={quotes} /></dd></div>}
         {since && <div><dt>Since</dt><dd><Since time={since} /></dd></div>}
         <div><dt>Traffic</dt><dd>{traffic}</dd></div>
         <div><dt>What to do next</dt><dd>{next}</dd></div>
@@ -96,11 +107,11 @@ export function NextStep({ health, actions = [] }: { health: Health; actions?: s
   const { command, alternative } = health;
   const isShown = command !== null && !actions.includes(actionOf(command));
   return <>
-    <b>{isShown ? health.nextStep.replace(/\.$/, ":") : health.nextStep}</b>
+    <b><Text text={isShown ? health.nextStep.replace(/\.$/, ":") : health.nextStep} /></b>
     {isShown && <Command text={command} />}
     {alternative && !actions.includes(actionOf(alternative.command)) &&
-      <p class="quiet">{alternative.condition}<Command text={alternative.command} /></p>}
-    {health.furtherSteps.map((step) => <p key={step.command} class="quiet">{step.condition}<Command text={step.command} /></p>)}
+      <p class="quiet"><Text text={alternative.condition} /><Command text={alternative.command} /></p>}
+    {health.furtherSteps.map((step) => <p key={step.command} class="quiet"><Text text={step.condition} /><Command text={step.command} /></p>)}
   </>;
 }
 
@@ -126,9 +137,9 @@ export function Table({ head, rows }: { head: string[]; rows: TableRow[] }) {
 
 export function Problem({ error, what, hasData = false }: { error: RequestError; what: string; hasData?: boolean }) {
   const { doubt } = useTrust();
-  if (error.status === 0 && doubt?.kind === "no-answer") return null; // the headline says it
+  if ([0, 401].includes(error.status) && doubt?.kind === "no-answer") return null; // the headline says it
   if (error.status === 404) return <p class="notice">There is no such {what}. <a href="#/">Show all canaries</a></p>;
-  return <p class="notice bad" role="alert">{error.message}{hasData && " What you see can be out of date."}</p>;
+  return <p class="notice bad" role="alert"><Text text={error.message} />{hasData && " What you see can be out of date."}</p>;
 }
 
 export function Loading() {

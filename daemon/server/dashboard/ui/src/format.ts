@@ -41,27 +41,15 @@ export function rate(value: number): string {
   return `${Number(value.toPrecision(3))}/s`;
 }
 
-/** Texts of records can begin with the value of a reason, such as `alert-fires: `. A person's own words have none. */
-export function withoutCode(text: string, trigger = ""): string {
-  return trigger === "Manual" ? text : text.replace(/^[a-z]+(-[a-z]+)+: /, "");
-}
-
-/** A finding without the probability of a false alarm, which only the table of checks shows. */
-export function withoutStatistics(text: string): string {
-  return text.replace(/; (if requests fail independently, )?a false alarm[^;)]*/, "");
-}
-
-/** The first sentence, and the others. */
-export function splitFirstSentence(text: string): [string, string] {
-  const end = text.indexOf(". ");
-  return end < 0 ? [text, ""] : [text.slice(0, end + 1), text.slice(end + 2)];
-}
-
 export function clock(time: string | number): string {
   const date = new Date(time);
   const today = date.toDateString() === new Date().toDateString();
   const day = today ? "" : `${date.toLocaleDateString(undefined, { month: "short", day: "numeric" })} `;
-  return day + date.toLocaleTimeString(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", hour12: false });
+  return day + timeOfDay(time);
+}
+
+export function timeOfDay(time: string | number): string {
+  return new Date(time).toLocaleTimeString(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", hour12: false });
 }
 
 /** The abbreviation of the time zone in which `clock` writes this time. */

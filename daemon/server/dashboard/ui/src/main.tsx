@@ -1,7 +1,7 @@
 import { render } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import "./app.css";
-import { live, useAnswer, useTrust } from "./api";
+import { live, nameLocalServer, useAnswer, useTrust } from "./api";
 import { CanaryPage } from "./canary";
 import { STATES } from "./format";
 import { OverviewPage } from "./overview";
@@ -23,6 +23,9 @@ function App() {
   const [path = "", query = ""] = useHash().slice(1).split("?");
   const [kind, namespace, name] = path.split("/").slice(1).map(decode);
   const session = useAnswer<Session>("/api/v1/session", { canary: "", everySeconds: 3600 }).data;
+  useEffect(() => {
+    if (session?.user) nameLocalServer();
+  }, [session]);
   const { doubt } = useTrust();
   const subject = namespace && name ? `${namespace}/${name}` : "";
   useEffect(() => {

@@ -3,8 +3,9 @@ import { useAnswer, useTrust } from "./api";
 import { Sparkline } from "./charts";
 import { Badge, Clock, Command, Loading, NextStep, Problem, Since, Traffic } from "./components";
 import { STATES, canaryLink, milliseconds, percent, toneOf } from "./format";
+import { Text } from "./text";
 import { oldHealth } from "./trust";
-import type { CanaryRow, Overview, OverviewCharts, State } from "./types";
+import type { CanaryRow, Counted, Overview, OverviewCharts, State } from "./types";
 
 const PAGE = 50;
 const URGENT: State[] = ["action-required", "rolling-back", "rolled-back", "blocked"];
@@ -37,11 +38,11 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
   }, [isBeyondEnd]);
   return (
     <main>
-      <Counts data={data} isOld={isOld} />
+      <Counts data={data?.unfiltered ?? null} isOld={isOld} />
       {error && <Problem error={error} what="page" hasData={data !== null} />}
       {data?.freezes.map(({ text, command }) => <section key={text} class="notice warn" aria-label="Freeze">
         <b>{text}</b>
-        <p>Their releases do not advance. Rollbacks and reverts still work. To end the freeze:</p>
+        <p>Their releases do not advance. The freeze stops no rollback and no revert. To end the freeze:</p>
         <Command text={command} />
       </section>)}
       <form class="filter" role="search" onSubmit={(event) => event.preventDefault()}>
@@ -67,13 +68,14 @@ export function OverviewPage({ query }: { query: URLSearchParams }) {
         <Idle canaries={data.canaries.filter((one) => one.health.state === "idle")} />
         {data.total === 0 && <Empty filtered={Boolean(namespace || search || attention)} />}
         {data.total > PAGE && <Pages data={data} go={(value) => show({ offset: value ? `${value}` : "" })} />}
-        {problem && data.total > 0 && <p class="quiet">Charts: {problem}</p>}
+        {problem && data.total > 0 && <p class="quiet">Charts: <Text text={problem} /></p>}
       </>}
     </main>
   );
 }
 
-function Counts({ data, isOld }: { data: Overview | null; isOld: boolean }) {
+/** Of all canaries: a filter must not hide a problem. */
+function Counts({ data, isOld }: { data: Counted | null; isOld: boolean }) {
   const { isKnown, doubt } = useTrust();
   const states = data ? (Object.keys(STATES) as State[]).filter((state) => data.states[state] > 0) : [];
   const urgent = data ? URGENT.reduce((sum, state) => sum + data.states[state], 0) : 0;
@@ -91,7 +93,7 @@ function Counts({ data, isOld }: { data: Overview | null; isOld: boolean }) {
 }
 
 /** The harm to users first: "2 canaries affect users now, 1 is rolled back". */
-function describeProblems(data: Overview, urgent: number): string {
+function describeProblems(data: Counted, urgent: number): string {
   const affecting = data.affectingUsers, rolledBack = data.states["rolled-back"];
   const canaries = (count: number) => `${count} ${count === 1 ? "canary" : "canaries"}`;
   const others = urgent - rolledBack;
@@ -105,14 +107,23 @@ function describeProblems(data: Overview, urgent: number): string {
 function Search({ value, change }: { value: string; change: (value: string) => void }) {
   const timer = useRef(0);
   const [text, setText] = useState(value);
+  const sent = useRef(value);
   useEffect(() => () => clearTimeout(timer.current), []);
+  // A link, or the history of the browser, changes the search too.
+  useEffect(() => {
+    if (value !== sent.current) setText(value);
+    sent.current = value;
+  }, [value]);
   return (
     <label class="search">Search
       <input type="search" value={text} placeholder="Name of a canary" onInput={(event) => {
         const typed = event.currentTarget.value;
         setText(typed);
         clearTimeout(timer.current);
-        timer.current = window.setTimeout(() => change(typed), 200);
+        timer.current = window.setTimeout(() => {
+          sent.current = typed;
+          change(typed);
+        }, 200);
       }} />
     </label>
   );
@@ -132,11 +143,11 @@ function Row({ canary, charts }: { canary: CanaryRow; charts: OverviewCharts | n
       </div>
       <div class="what">
         <h2><a href={canaryLink(namespace, name)}><span class="namespace">{namespace}/</span>{name}</a></h2>
-        <p>{health.why}</p>
+        <p><Text text={health.why} quotes={health.quotes} /></p>
         {stage && stage.left > 0 && health.state === "progressing" &&
           <progress max={stage.soak} value={stage.soak - stage.left} aria-label="Time at this weight" />}
         {isUrgent ? <div class="next">Next: <NextStep health={{ ...health, alternative: null }} /></div>
-          : health.state !== "progressing" && <p class="quiet">Next: {health.nextStep}</p>}
+          : health.state !== "progressing" && <p class="quiet">Next: <Text text={health.nextStep} /></p>}
       </div>
       <Traffic canary={canary} />
       {series && <>

@@ -1,6 +1,7 @@
 import { useAnswer } from "./api";
 import { Ago, Table } from "./components";
 import { duration, percent } from "./format";
+import { Text } from "./text";
 import type { Canary, Pods as PodList } from "./types";
 
 const NOTES = { passed: "passed", current: "now", failed: "rolled back", ahead: "" };
@@ -26,7 +27,7 @@ export function Pods({ canary, path }: { canary: Canary; path: string }) {
   return (
     <section aria-labelledby="pods">
       <h2 id="pods">Pods</h2>
-      {data.pods.length === 0 ? <p class="quiet">{data.problem ?? "Neither version has pods."}</p>
+      {data.pods.length === 0 ? <p class="quiet"><Text text={data.problem ?? "Neither version has pods."} /></p>
         : <Table head={["Pod", "Version", "State", "Restarts", "Created"]} rows={data.pods.map((one) => ({
           key: one.name,
           cells: [one.name, versions[one.role],

@@ -2,7 +2,8 @@ import { useAnswer } from "./api";
 import { Comparison } from "./comparison";
 import { Evidence } from "./evidence";
 import { Clock, Command, Loading, NextStep, Problem, Summary, Table } from "./components";
-import { canaryLink, clock, duration, percent, withoutCode } from "./format";
+import { canaryLink, clock, duration, percent } from "./format";
+import { Text, withoutCode } from "./text";
 import type { RollbackDetails, Session } from "./types";
 
 const TONES = { "in-progress": "bad", "at-zero": "warn", "action-required": "bad", "completed": "warn" };
@@ -10,19 +11,19 @@ const TONES = { "in-progress": "bad", "at-zero": "warn", "action-required": "bad
 export function RollbackPage({ namespace, name, session }: { namespace: string; name: string; session: Session | null }) {
   const path = `/api/v1/rollbacks/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
   const { data, error } = useAnswer<RollbackDetails>(path);
-  if (data === null) return <main>{error ? <Problem error={error} what="rollback" /> : <Loading />}</main>;
+  if (data === null || error?.status === 404) return <main>{error ? <Problem error={error} what="rollback" /> : <Loading />}</main>;
   return (
     <main>
       <header class="title">
-        <p><a href={canaryLink(namespace, data.canary)}>← {namespace}/{data.canary}</a></p>
+        <p>{data.health ? <a href={canaryLink(namespace, data.canary)}>← {namespace}/{data.canary}</a> : <a href="#/">← All canaries</a>}</p>
         <h1>{data.title}</h1>
         <p class="quiet">Version {data.versionName ?? "unknown"}, revision <code>{data.revision}</code>, requested by {data.requestedBy}</p>
       </header>
       {error && <Problem error={error} what="rollback" hasData />}
-      <Summary tone={TONES[data.state]} why={data.cause} since={(data.current && data.health?.since) || data.zeroed || data.received}
+      <Summary tone={TONES[data.state]} why={data.cause} quotes={listQuotes(data)} since={(data.current && data.health?.since) || data.zeroed || data.received}
         traffic={<Change rollback={data} />} next={data.health && data.current
           ? <NextStep health={data.health} />
-          : "Nothing. Another release has followed."} />
+          : `Nothing. ${data.health ? "Another release has followed." : "The canary is deleted."}`} />
       {!data.isPage && <Stopwatch rollback={data} />}
       <Comparison rows={data.comparison} until={data.countedUntil} />
       {!data.isPage && <Routes rollback={data} />}
@@ -46,15 +47,26 @@ export function RollbackPage({ namespace, name, session }: { namespace: string; 
 
 const ORIGINS: Record<string, string> = { Alert: "the alert arrived", Manual: "the request" };
 
+function listQuotes({ trigger, reason, releasedReason }: RollbackDetails): string[] {
+  return [trigger === "Manual" ? reason : "", releasedReason ?? ""];
+}
+
+/** Until the rollback has reached 0%, only the routes know the weight. */
+function describeChange({ zeroed, isFinished, weight, weightBefore }: RollbackDetails): string {
+  if (zeroed) return `${weightBefore === null ? "Unknown" : percent(weightBefore)} → 0%`;
+  if (isFinished) return "No traffic moved";
+  if (weight === null) return "Weight unknown";
+  return weight > 0 ? `${percent(weight)}, not at 0% yet` : "0%, not confirmed yet";
+}
+
 /** How far the weight of the canary went down, and how long that took. */
 function Change({ rollback }: { rollback: RollbackDetails }) {
   if (rollback.isPage) return <><b class="change">No traffic moved</b><p>This is a page after the promotion.</p></>;
-  const before = Math.max(0, ...rollback.weights.map((one) => one.before));
   return <>
-    <b class="change">{rollback.zeroed ? `${percent(before)} → 0%` : `${percent(before)}, not at 0% yet`}</b>
+    <b class="change">{describeChange(rollback)}</b>
     {rollback.secondsToZero !== null &&
       <p>{duration(rollback.secondsToZero)} after {ORIGINS[rollback.trigger] ?? "the finding"}</p>}
-    <p class="quiet">{withoutCode(rollback.message)}</p>
+    <p class="quiet"><Text text={withoutCode(rollback.message)} quotes={listQuotes(rollback)} /></p>
   </>;
 }
 
@@ -86,11 +98,12 @@ function Stopwatch({ rollback }: { rollback: RollbackDetails }) {
   const reached = steps.filter((one): one is Step & { time: string } => one.time !== null)
     .map((one) => ({ ...one, at: Date.parse(one.time) })).sort((one, other) => one.at - other.at);
   const first = reached[0]?.at ?? 0, span = Math.max(1, (reached.at(-1)?.at ?? 1) - first);
-  const open = rollback.zeroed === null, zeroed = rollback.zeroed === null ? null : Date.parse(rollback.zeroed);
+  const open = rollback.zeroed === null && !rollback.isFinished;
+  const zeroed = rollback.zeroed === null ? null : Date.parse(rollback.zeroed);
   return (
     <section aria-labelledby="stopwatch">
       <h2 id="stopwatch">Where the time went</h2>
-      {open && <p role="status">The canary is not at 0% yet.</p>}
+      {open && <p role="status">The rollback has not reached 0% yet.</p>}
       <table class="waterfall">
         <thead><tr><th scope="col">Event</th><th scope="col">Time</th><th scope="col">In total</th><th scope="col" aria-hidden="true" /></tr></thead>
         <tbody>{reached.map((one, index) => {
@@ -114,14 +127,14 @@ function Routes({ rollback }: { rollback: RollbackDetails }) {
   return (
     <section aria-labelledby="routes">
       <h2 id="routes">Routes</h2>
-      <Table head={["Route", "Before", "After"]} rows={rollback.weights.map((one) => ({
+      {rollback.weights.length === 0 ? <p class="quiet">Pullback has changed no route.</p> : <Table head={["Route", "Before", "After"]} rows={rollback.weights.map((one) => ({
         key: `${one.route} ${one.path}`,
         cells: [<>{one.route}<br /><code class="quiet">{one.path}</code></>, percent(one.before), percent(one.after)],
-      }))} />
+      }))} />}
       {rollback.driftCorrections > 0 &&
         <p>The weight was raised {rollback.driftCorrections} times. Pullback set it back to 0% each time.</p>}
       <h3>Proof</h3>
-      {rollback.proof.length ? <ul>{rollback.proof.map((one) => <li key={one}>{one}</li>)}</ul> : <p class="quiet">Not proved yet.</p>}
+      {rollback.proof.length ? <ul>{rollback.proof.map((one) => <li key={one}><Text text={one} /></li>)}</ul> : <p class="quiet">Not proved{rollback.isFinished ? "" : " yet"}.</p>}
     </section>
   );
 }
@@ -141,7 +154,7 @@ function FollowUps({ rollback }: { rollback: RollbackDetails }) {
     <section aria-labelledby="afterwards">
       <h2 id="afterwards">Afterwards</h2>
       <Table head={["What", "State", "Details", "Time"]} rows={rows.map((one) => ({
-        key: one.name, cells: [one.name, one.state, one.detail, one.at ? <Clock time={one.at} /> : "–"],
+        key: one.name, cells: [one.name, one.state, <Text text={one.detail} />, one.at ? <Clock time={one.at} /> : "–"],
       }))} />
     </section>
   );

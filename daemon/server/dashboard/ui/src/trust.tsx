@@ -2,6 +2,7 @@
 import { useTrust } from "./api";
 import { Ago, Clock } from "./components";
 import { timeZone } from "./format";
+import { Text } from "./text";
 import type { Canary, Health } from "./types";
 
 export function Headline() {
@@ -10,9 +11,9 @@ export function Headline() {
     {doubt && <section class={`doubt ${doubt.kind === "loading" ? "warn" : "bad"}`} role="alert" aria-label="Warning about this page">
       <h1>{doubt.headline}</h1>
       {doubt.since && <p>Since <Clock time={doubt.since} /> {timeZone(doubt.since)}, <b><Ago time={doubt.since} /></b></p>}
-      <p>{doubt.detail.replace(/^./, (first) => first.toUpperCase()).split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}.</p>
+      <p><Text text={doubt.detail.replace(/^./, (first) => first.toUpperCase())} />.</p>
     </section>}
-    {warning && <p class="notice warn">{warning}</p>}
+    {warning && <p class="notice warn"><Text text={warning} /></p>}
   </>;
 }
 
@@ -27,7 +28,7 @@ export function ConnectionStatus() {
 export function oldHealth(health: Health): Health {
   if (!health.course) return health;
   const why = [...health.causes.map((one) => one.text), "Its present state is unknown."].join(" ");
-  return { ...health, why, nextStep: "Use pullback status until this page has data again.", command: null };
+  return { ...health, why, nextStep: "Use `pullback status` until this page has data again.", command: null };
 }
 
 export function oldCanary(canary: Canary): Canary {

@@ -9,6 +9,7 @@ export interface Health {
   why: string;
   causes: { name: string; text: string }[];
   course: string;
+  quotes: string[];
   since: string | null;
   bakeEndsAt: string | null;
   isPromoting: boolean;
@@ -35,6 +36,7 @@ export interface CanaryRow {
   version: string | null;
   stable: string | null;
   weight: number;
+  isWeightKnown: boolean;
   isZeroUnproved: boolean;
   weightBefore: number | null;
   stage: Stage | null;
@@ -42,12 +44,16 @@ export interface CanaryRow {
   health: Health;
 }
 
-export interface Overview {
+export interface Counted {
+  states: Record<State, number>;
+  affectingUsers: number;
+}
+
+export interface Overview extends Counted {
   now: string;
   total: number;
   offset: number;
-  states: Record<State, number>;
-  affectingUsers: number;
+  unfiltered: Counted;
   namespaces: string[];
   freezes: { text: string; command: string }[];
   canaries: CanaryRow[];
@@ -115,6 +121,7 @@ export interface Canary extends CanaryRow {
   now: string;
   kind: string;
   release: string;
+  pending: { versionName: string | null; release: string } | null;
   record: string | null;
   versionName: string | null;
   stableName: string | null;
@@ -176,6 +183,10 @@ export interface Rollback {
 export interface RollbackDetails extends Rollback {
   now: string;
   state: "in-progress" | "at-zero" | "action-required" | "completed";
+  weight: number | null;
+  weightBefore: number | null;
+  isFinished: boolean;
+  releasedReason: string | null;
   title: string;
   cause: string;
   firstFailure: string | null;
@@ -245,6 +256,16 @@ export interface CanaryCharts {
   series: Partial<Record<"requests" | "errors" | "p50" | "p95" | "p99", Pair>>;
   measured: Measured | null;
   criteria: Criterion[];
+}
+
+/** What a person can do instead of a refused action. */
+export interface Offer {
+  action: string;
+  target: string;
+  release: string;
+  versionName: string | null;
+  condition: string;
+  command: string;
 }
 
 export interface Session {
