@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from daemon.kubernetes.records import revision_client
-from daemon.migrations import records
+from daemon.migrations import names, records
 from daemon.model.gate import CheckState, ImageDigest
 from daemon.model.notice import DeliveryState
 from daemon.model.pod_start import PodStart, StartCause
@@ -235,7 +235,8 @@ def test_no_content_of_an_object_raises_an_error(status: Any, spec: Any) -> None
 times = st.datetimes(
     datetime.datetime(2000, 1, 1), datetime.datetime(2100, 1, 1), timezones=st.just(datetime.UTC)  # noqa: DTZ001
 )  # fmt: skip
-texts = st.text(max_size=20)
+texts = st.text(max_size=20).filter(lambda text: text not in names.REASONS)
+"""A reason of an earlier release is read under its new name."""
 
 
 @given(
