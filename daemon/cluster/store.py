@@ -41,7 +41,7 @@ from daemon.model.route import ReferenceGrant, Route, RouteRef, Service, Service
 from daemon.model.service import ServiceSpec
 from daemon.traffic import ownership
 from daemon.traffic.controllers.kinds import controller_of
-from daemon.traffic.controllers.start_times import restart_after_return, use_recorded_start
+from daemon.traffic.controllers.start_times import limit_start, restart_after_return, use_recorded_start
 from daemon.traffic.ownership import Grants
 from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.traffic.routing.kinds.istio import is_trusted_rule
@@ -238,6 +238,7 @@ class Store(ClusterCache):
         revisions, stable = self.revisions(canary.ref), self.stable_workload(canary)
         images = stable.all_images if stable is not None else ()
         canary = restart_after_return(use_recorded_start(canary, revisions), self.workload(canary), revisions)
+        canary = limit_start(canary, self._clock.now())
         rollbacks = self.records(canary.ref)
         canary = earlier_versions.add(canary, self.configuration_records(canary.ref), revisions, rollbacks)
         return way_back.mark(self._follow_workload(canary), revisions, rollbacks, images)

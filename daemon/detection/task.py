@@ -52,6 +52,7 @@ class DetectionTask(Task):
             dry_run=self._dry_run,
             started_at=now,
             decided_at=now,
+            analysis_id=canary.analysis_id,
             is_drill=canary.is_drill,
             canary_kind=canary.object_kind,
         )

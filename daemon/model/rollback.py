@@ -135,6 +135,8 @@ class Rollback:
     version: str = ""
     """The version label of the pods, else the image tag."""
     checksum: str = ""
+    analysis_id: str = dataclasses.field(default="", kw_only=True)
+    """``Canary.analysis_id`` at the time of the decision. Empty if it is unknown."""
     drift_corrections: int = 0
     weights: tuple[WeightChange, ...] = ()
     originals: tuple[OriginalValue, ...] = ()
@@ -257,6 +259,8 @@ class NewRollback:
     dry_run: bool
     started_at: datetime.datetime
     decided_at: datetime.datetime
+    analysis_id: str = dataclasses.field(default="", kw_only=True)
+    """``Canary.analysis_id`` at the time of the decision. Empty if it is unknown."""
     weights: tuple[WeightChange, ...] = ()
     severity: Severity | None = None
     is_drill: bool = False

@@ -109,17 +109,21 @@ class HeldAt:
     """None after the end of the limit."""
     reached: int = 0
     """The first step that has never passed. No person has to end an earlier pause a second time."""
+    pause_start: datetime.datetime | None = None
+    """The start that the pause of ``step`` would have without the limit."""
 
     def dump(self) -> str:
-        return f"{self.run} {'-' if self.step is None else self.step} {self.reached}"
+        start = f" {int(self.pause_start.timestamp())}" if self.pause_start is not None else ""
+        return f"{self.run} {'-' if self.step is None else self.step} {self.reached}{start}"
 
 
 def read_held_at(value: str | None) -> HeldAt | None:
-    found = re.fullmatch(r"(\S{1,200}) (-|[0-9]{1,6}) ([0-9]{1,6})", str(value or ""))
+    found = re.fullmatch(r"(\S{1,200}) (-|[0-9]{1,6}) ([0-9]{1,6})(?: (-?[0-9]{1,10}))?", str(value or ""))
     if found is None:
         return None
-    run, step, reached = found.groups()
-    return HeldAt(run, None if step == "-" else int(step), int(reached))
+    run, step, reached, start = found.groups()
+    pause_start = datetime.datetime.fromtimestamp(int(start), datetime.UTC) if start else None
+    return HeldAt(run, None if step == "-" else int(step), int(reached), pause_start)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

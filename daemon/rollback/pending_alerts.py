@@ -182,6 +182,7 @@ class AlertEvaluator:
             decided_at=self._clock.now(),
             record_name=self._snapshots.next_record_name(canary, dry_run=dry_run),
             checksum=canary.checksum,
+            analysis_id=canary.analysis_id,
             severity=pending.rule.severity,
             is_drill=alert.is_drill,
         )

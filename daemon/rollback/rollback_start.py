@@ -41,5 +41,6 @@ def _as_request(record: NewRollback) -> RollbackRequest:
         received_at=record.started_at,
         decided_at=record.decided_at,
         record_name=record.name,
+        analysis_id=record.analysis_id,
         is_drill=record.is_drill,
     )

@@ -62,6 +62,7 @@ def _request_of(record: Rollback, canary: Canary | None) -> RollbackRequest:
         decided_at=record.timeline.decided_at or record.started_at,
         record_name=record.name,
         checksum=record.checksum or (canary.checksum if canary and canary.revision == revision else ""),
+        analysis_id=record.analysis_id,
         weights=record.weights,
         originals=record.originals,
         severity=record.severity,

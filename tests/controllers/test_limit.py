@@ -1,11 +1,13 @@
 """The traffic limit under real Flagger and Argo Rollouts. No pod serves requests, so the tests set the verdict."""
 
 import asyncio
+import datetime
 
 import pytest
 
 from daemon.server.authentication import webhook_password
 from daemon.setup.protect import webhooks
+from daemon.traffic.controllers import argo_hold
 from tests.controllers.drivers import ANALYSED_STEPS, CANARY, ROLLOUT, ROUTE, Argo, Flagger, template, virtual_service
 from tests.controllers.real_release import NAME
 from tests.support.cluster.daemon_runner import WEBHOOK_SECRET
@@ -104,7 +106,9 @@ async def test_a_strike_returns_a_rollout_to_its_first_step_if_stable_has_the_po
 
 
 @pytest.mark.parametrize("by_person", [True, False])
-async def test_only_a_pause_outlasts_pullback(start, judge, by_person):
+async def test_only_a_pause_outlasts_pullback(start, judge, monkeypatch, by_person):
+    monkeypatch.setattr(argo_hold, "_LEASE", datetime.timedelta(seconds=60))
+    monkeypatch.setattr(argo_hold, "_RENEWAL", datetime.timedelta(seconds=15))
     release = await start(Argo(steps=steps(25, TIMED)))
     judge(SUSPECT)
     await release.deploy("v2")

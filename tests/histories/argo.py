@@ -85,6 +85,15 @@ class ArgoRollouts:
             if self._is_ready and not is_paused:
                 self._follow_steps(rollout["spec"]["strategy"]["canary"]["steps"][1]["pause"].get("duration"), status)
 
+    def set_clock_forward(self, seconds):
+        """Its clock is right again after half a minute."""
+        self._move_clock(seconds)
+        self._loop.call_later(30, self._move_clock, -seconds)
+
+    def _move_clock(self, seconds):
+        self._clock.error += datetime.timedelta(seconds=seconds)
+        self.notice_change()
+
     def limit_pause(self):
         """Until then, the pause waits for a person."""
         patch = [{"op": "add", "path": "/spec/strategy/canary/steps/1/pause/duration", "value": _STEP_SECONDS}]

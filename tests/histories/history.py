@@ -89,6 +89,8 @@ class History:
         application.scale(7)
         await self._sleep(0, 10)
         application.hurry()
+        if isinstance(application, WithArgoRollouts):
+            self._loop.call_later(3, application.controller.set_clock_forward, 300)
         for cause in causes:
             await asyncio.sleep(35)
             if self._weight() > limit or application.stable_version() != "v1":
@@ -361,6 +363,8 @@ class History:
                             (self._loop.time(), "", "alert", f"{severity} {status}: {result['reason']}")
                         )
                         return result
+                    if (severity, status) == ("critical", "firing"):
+                        self.observer.clocks.check_refusal(await response.text())
             await self._sleep(0.5, 1.5)
         raise AssertionError(f"no replica accepts the {status} {severity} alert")
 

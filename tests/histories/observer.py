@@ -8,7 +8,8 @@ import asyncio
 import copy
 import datetime
 
-from tests.histories.applications import DEPLOYMENTS, ROLLBACKS, ROUTES, shares
+from tests.histories.applications import DEPLOYMENTS, ROLLBACKS, ROLLOUTS, ROUTES, shares
+from tests.histories.clocks import ClockObserver
 from tests.support.simulation import network as simulation
 
 PROOF_AGE_SECONDS = 8
@@ -54,6 +55,7 @@ class Observer:
         """A pause or a hold lets Pullback lower the weight."""
         self.owed_weights = set()
         """The weights of the pipeline that Pullback may give back, because the hold has ended."""
+        self.clocks = ClockObserver(run.loop, self.report)
         self._lowered_at = None
         self._given = []
         """The shares after each write of a route that is not Pullback's, with its time."""
@@ -83,6 +85,8 @@ class Observer:
             self.raised_at = (self.raised_at or now) if any(shares(after)) else None
         elif resource == DEPLOYMENTS and (resource, change.key[1]) == self._application.canary_workload:
             self._check_scale_down(before, after)
+        elif resource == ROLLOUTS:
+            self.clocks.check_rollout(before, after, is_by_pullback=process is not None)
         if process is None:
             if resource == ROUTES and before.get("spec") != after["spec"]:
                 self._given.append((now, shares(after)))
@@ -137,6 +141,8 @@ class Observer:
                 self.report(20, f"rule {rule} gets {new}%, and its owner gave it {owned}%: {pairs}")
 
     def _check_record(self, before, after):
+        if not before:
+            self.clocks.check_new_record(after)
         if not before and not self.may_roll_back:
             self.report(4, f"Rollback {after['metadata']['name']} has no cause: {after['spec']['reason']}")
         status, earlier = after.get("status", {}), before.get("status", {})

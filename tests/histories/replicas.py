@@ -10,7 +10,7 @@ from daemon.app import runtime
 from daemon.app.dependencies import Dependencies
 from daemon.app.lifecycle import Lifecycle
 from daemon.telemetry.logs import Logs
-from tests.histories.clocks import WrongClock
+from tests.histories.clocks import JumpingClock
 from tests.support.cluster import daemon_runner
 from tests.support.cluster.apiserver import free_port
 from tests.support.simulation import network as simulation
@@ -68,7 +68,7 @@ class Replicas:
         self._tasks.append(asyncio.create_task(self._run(replica), context=context))
 
     async def _run(self, replica):
-        dependencies = Dependencies(WrongClock(self._loop, replica.process.name), self._loop, replica.process.name)
+        dependencies = Dependencies(JumpingClock(self._loop, replica.process.name), self._loop, replica.process.name)
         async with runtime.start_daemon(
             self._settings, replica.lifecycle, _Logs(self.problems), dependencies
         ) as server:

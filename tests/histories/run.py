@@ -11,10 +11,12 @@ import random
 import tempfile
 import traceback
 import uuid
+from email.utils import format_datetime
 from pathlib import Path
 
 import aiohttp
 import pytest
+from aiohttp import web_response
 
 from daemon.sandbox.flagger import Flagger
 from daemon.sandbox.kubelet import FakeKubelet
@@ -30,7 +32,7 @@ from tests.histories.applications import (
     ROUTES,
     shares,
 )
-from tests.histories.clocks import WrongClock
+from tests.histories.clocks import JumpingClock, WrongClock
 from tests.histories.history import History
 from tests.histories.no_router import ROLLOUTS_WITHOUT_ROUTER, NoRouterHistory
 from tests.histories.pipelines import PipelineHistory
@@ -69,6 +71,9 @@ def simulate(seed, folder, histories=HISTORIES, run_type=None):
 
     async def main(loop):
         namespaces = [f"team-{number}" for number in range(histories)]
+        # Each answer passes a proxy, which states its own time.
+        proxy = JumpingClock(loop, "proxy")
+        patched.setattr(web_response, "rfc822_formatted_time", lambda: format_datetime(proxy.now(), usegmt=True))
         async with (
             KubernetesApi(CRDS, namespaces) as api,
             aiohttp.ClientSession() as http,

@@ -101,7 +101,7 @@ async def start_rollback(
                 namespace=ref.namespace, name=next_record_name(canary, rollbacks, dry_run=dry_run),
                 canary=canary.ref, revision=canary.revision, trigger=Trigger.MANUAL, reason=reason,
                 requested_by=await cluster.read_user_or_login(client), alert=None, dry_run=dry_run,
-                started_at=now, decided_at=now, canary_kind=canary.object_kind,
+                started_at=now, decided_at=now, analysis_id=canary.analysis_id, canary_kind=canary.object_kind,
             )  # fmt: skip
             rollback = await rollback_client.KubernetesRollbackClient(client).create(request)
         if wait > 0:

@@ -43,11 +43,12 @@ def find_rollback(
     named = {one.name for one in references if one.kind is Kind.VERSION} | {one.pod_hash for one in pods}
     present = set(map(without_prefix, identity.versions | identity.stable_versions))
     expression = _read_valid_expression(alert)
+    began_at = alert.began_at if isinstance(alert, Alert) else alert.starts_at
     for record in rollbacks:
         failed = list_versions(record, revisions) - present
         times = record.timeline
         ended_at = times.next_revision_began_at or times.completed_at or record.started_at
-        if named & failed or (pods and alert.starts_at < ended_at) or _needs_version(expression, failed, reader):
+        if named & failed or (pods and began_at < ended_at) or _needs_version(expression, failed, reader):
             return record
     return None
 

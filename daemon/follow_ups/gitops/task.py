@@ -24,7 +24,7 @@ from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import GITOPS, FollowUp, FollowUpState
 from daemon.model.route import Route, RouteRef, RouteStatus, describe_needed_pods
 from daemon.rollback.context import Task, TaskContext
-from daemon.rollback.policy import drift, preconditions
+from daemon.rollback.policy import drift, succession
 from daemon.util import errors
 
 _TASK_NAME = "gitops-follow-up"
@@ -119,7 +119,7 @@ class GitOpsTask(Task):
 
     def _next_turn(self, record: Rollback, entry: FollowUp) -> GitOpsAction:
         canary = self._store.canary(record.canary)
-        overtaken = preconditions.is_superseded(record.revision, record.started_at, canary, self._clock_tolerance)
+        overtaken = succession.is_outdated(record, canary, self._clock_tolerance)
         return policy.choose_action(
             record, entry, overtaken=overtaken, suspends=self._may_suspend(self._store.list_names(record.canary))
         )

@@ -19,7 +19,7 @@ from daemon.model.rollback import Rollback, StatusPatch
 from daemon.model.rollback_status import FollowUp, FollowUpKind, FollowUpState
 from daemon.model.route import CanaryBackends
 from daemon.rollback.context import Task, TaskContext
-from daemon.rollback.policy import preconditions
+from daemon.rollback.policy import succession
 from daemon.util import errors
 
 _MAX_READS = 6
@@ -105,7 +105,7 @@ class HelmTask(Task):
             record,
             FollowUpKind.HELM,
             str(value),
-            overtaken=preconditions.is_superseded(record.revision, record.started_at, canary, self._clock_tolerance),
+            overtaken=succession.is_outdated(record, canary, self._clock_tolerance),
             now=self._clock.now(),
             give_up_after=self._give_up_after,
         )

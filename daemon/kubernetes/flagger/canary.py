@@ -107,6 +107,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         revision=field_text(status, "lastAppliedSpec"),
         promoted_revision=field_text(status, "lastPromotedSpec"),
         analysis_started_at=controller_clock.read_time(conditions[0].get("lastTransitionTime"), lead),
+        analysis_id=field_text(conditions[0], "lastTransitionTime"),
         status_weight=int(status.get("canaryWeight") or 0),
         workload=workload,
         workload_kind=field_text(target, "kind"),

@@ -36,6 +36,7 @@ from daemon.util.parsing.text import without_credentials
 
 RECEIVED_AT = "pullback.dev/received-at"
 DECIDED_AT = "pullback.dev/decided-at"
+ANALYSIS = "pullback.dev/analysis"
 
 RELEASED_BY = "pullback.dev/released-by"
 """Set by a person to release the rollback. Pullback then restores the replaced fields of routes."""
@@ -125,6 +126,7 @@ def as_document(record: NewRollback) -> dict[str, Any]:
             "annotations": {
                 RECEIVED_AT: formats.format_time(record.started_at),
                 DECIDED_AT: formats.format_time(record.decided_at),
+                **({ANALYSIS: record.analysis_id} if record.analysis_id else {}),
             },
             "labels": {"app.kubernetes.io/managed-by": "pullback"},
         },
@@ -213,6 +215,7 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
         is_drill=bool(spec.get("drill")),
         severity=read_enum(Severity, spec.get("severity"), None),
         timeline=_read_timeline(status, annotations, created_at),
+        analysis_id=read_text(annotations, ANALYSIS),
         released_by=read_text(annotations, RELEASED_BY).strip(),
         released_reason=read_text(annotations, RELEASED_REASON).strip(),
         cleanup=_read_cleanup(status.get("cleanup"), namespace),

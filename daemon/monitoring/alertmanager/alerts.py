@@ -16,10 +16,9 @@ import pydantic
 
 from daemon.model.alert import Alert, AlertGroup, MalformedAlert, is_drill
 from daemon.monitoring.access import Access
-from daemon.util import errors, system
-from daemon.util.concurrency.clocks import ClusterClock
+from daemon.util import errors
 from daemon.util.http import http_responses
-from daemon.util.parsing import formats, json_reader, lenient, strict_yaml
+from daemon.util.parsing import json_reader, lenient, strict_yaml
 from daemon.util.parsing.lenient import at, list_mappings, mapping
 from daemon.util.parsing.text import ELLIPSIS, without_credentials
 
@@ -185,7 +184,6 @@ def describe_validation_error(error: pydantic.ValidationError) -> str:
 # Only the API shows silenced and inhibited alerts.
 
 _PATH, _STATUS_PATH = "/api/v2/alerts", "/api/v2/status"
-_LONG_UPTIME = datetime.timedelta(days=1)
 _MAX_BODY_BYTES = 16 * 1024 * 1024
 """Bytes of one peer's response, enough for 20,000 alerts. Python needs five times this memory for each peer."""
 _MAX_JSON_VALUES = 2_000_000
@@ -292,24 +290,22 @@ class AlertmanagerAlerts:
             raise problems[0]
         return {}
 
-    async def read_latest_start(self, clock: system.Clock) -> datetime.datetime | None:
-        """Since when all peers run, by ``clock``. ``None`` if one of them does not say it.
+    async def read_starts(self) -> tuple[str, ...] | None:
+        """When each peer has started, as it states it. ``None`` if one of them does not say it.
 
-        A peer whose own clock is behind would seem to have run for longer, and the alerts that it lacks to have ended.
+        Another result shows a restart. The times themselves say nothing, because the clock of a peer can be wrong.
         """
         starts = []
         for url in self._urls:
-            peer = ClusterClock(clock)
             try:
-                _, document = await self._get(url.removesuffix(_PATH) + _STATUS_PATH, {}, peer)
+                _, document = await self._get(url.removesuffix(_PATH) + _STATUS_PATH, {})
             except errors.ExternalError:
                 return None
-            start = formats.parse_time(mapping(document).get("uptime"))
-            starts.append(start and clock.now() - min(peer.now() - min(start, peer.now()), _LONG_UPTIME))
-        return None if None in starts else max(filter(None, starts), default=None)
+            starts.append(str(mapping(document).get("uptime") or ""))
+        return tuple(starts) if all(starts) else None
 
-    async def _get(self, url: str, query: Mapping[str, str], peer: ClusterClock | None = None) -> tuple[int, Any]:
-        """The status, and the decoded body if the status is 200. ``peer`` learns the time of the server."""
+    async def _get(self, url: str, query: Mapping[str, str]) -> tuple[int, Any]:
+        """The status, and the decoded body if the status is 200."""
         access = self._access
         headers, tls = await asyncio.to_thread(
             lambda: (access.read_headers("Alertmanager"), access.read_tls("Alertmanager"))
@@ -330,8 +326,6 @@ class AlertmanagerAlerts:
             ):
                 body, is_truncated = await http_responses.read_body(response, _MAX_BODY_BYTES)
                 status = response.status
-                if peer is not None:
-                    peer.follow(response.headers.get("Date", ""), peer.local.now())
             if is_truncated:
                 raise errors.Rejected(
                     f"{name}: more than {_MAX_BODY_BYTES >> 20} MiB of alerts: limit alert_polling.receiver to the "

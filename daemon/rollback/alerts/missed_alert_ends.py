@@ -2,7 +2,6 @@
 
 import dataclasses
 import datetime
-from collections.abc import Awaitable, Callable
 
 from daemon.cluster.correlation import missed_alerts
 from daemon.cluster.store import Store
@@ -20,28 +19,24 @@ _REFILLED_AFTER = datetime.timedelta(minutes=3)
 class MissedAlertEnds:
     store: Store
     observer: protocols.Observer
-    read_start: Callable[[], Awaitable[datetime.datetime | None]]
-    """Since when Alertmanager runs."""
+    _starts: tuple[str, ...] | None = None
     _ends_at: dict[str, datetime.datetime] = dataclasses.field(default_factory=dict)
     """By fingerprint: when an open alert counts as ended, unless a list has it again."""
 
-    async def update(self, group: AlertGroup, now: datetime.datetime) -> None:
-        """Must be called with every complete list of firing alerts."""
+    async def update(self, group: AlertGroup, starts: tuple[str, ...] | None, now: datetime.datetime) -> None:
+        """Must be called with every complete list of firing alerts, and the starts of Alertmanager after that list."""
+        if starts is not None and starts != self._starts:
+            self._ends_at.clear()
+            self._starts = starts
         open_alerts = {
             missed.fingerprint: missed
             async for record in iterate_in_slices(self.store.with_missed_alerts())
             if (canary := self.store.canary(record.canary)) is not None
             for missed in (*missed_alerts.find_open(record, canary), *missed_alerts.find_lasting(record, canary))
         }
-        # An alert that this replica has never seen in a list gets more time.
+        # An alert that this replica has not seen in a list since the start of Alertmanager gets more time.
         known = {fingerprint: self._ends_at.get(fingerprint, now + _REFILLED_AFTER) for fingerprint in open_alerts}
         self._ends_at = known | {alert.fingerprint: now + _ENDED_AFTER for alert in group.alerts}
         ended = [missed for fingerprint, missed in open_alerts.items() if self._ends_at[fingerprint] < now]
-        if not ended or await self._has_restarted(now):
-            return
         for missed in ended:
             self.observer.alert_missed(dataclasses.replace(missed, is_resolved=True))
-
-    async def _has_restarted(self, now: datetime.datetime) -> bool:
-        started_at = await self.read_start()
-        return started_at is not None and now - started_at < _REFILLED_AFTER

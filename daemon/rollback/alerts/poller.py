@@ -38,6 +38,7 @@ class AlertPoller:
         self,
         *,
         alerts: protocols.AlertQuery,
+        read_starts: Callable[[], Awaitable[tuple[str, ...] | None]],
         intake: AlertIntake,
         stale_pauses: StalePauseRemover,
         cache: protocols.CacheStatus,
@@ -50,8 +51,12 @@ class AlertPoller:
         watchdog: PolledWatchdog | None,
         missed_ends: MissedAlertEnds,
     ) -> None:
-        """``interval``: seconds between two polls. Without ``routing``, all alerts count."""
+        """``interval``: seconds between two polls. Without ``routing``, all alerts count.
+
+        ``read_starts`` returns another result after each restart of Alertmanager, and ``None`` if that is unknown.
+        """
         self._alerts = alerts
+        self._read_starts = read_starts
         self._routing = routing
         self._keep_firing = keep_firing
         self._watchdog = watchdog
@@ -85,10 +90,11 @@ class AlertPoller:
             if self._keep_firing is not None:
                 routed = self._keep_firing.add_to(routed)
             answer = await self._intake.receive(routed, self._clock.now(), AlertSource.POLL)
-            await self._stale_pauses.update(_keep_effective(group, answer))
+            starts = await self._read_starts()
+            await self._stale_pauses.update(_keep_effective(group, answer), starts)
             if self._routing is not None:
                 await self._report_left_out(group, routed, self._routing.selection)
-            await self._missed_ends.update(group, self._clock.now())
+            await self._missed_ends.update(group, starts, self._clock.now())
             if self._keep_firing is not None:
                 await self._keep_firing.refresh(answer, self._clock.now())
         except errors.ExternalError as error:
@@ -173,12 +179,10 @@ class StalePauseRemover:
         canaries: protocols.CanaryClient,
         clock: system.Clock,
         observer: protocols.Observer,
-        read_start: Callable[[], Awaitable[datetime.datetime | None]],
     ) -> None:
-        """``read_start`` returns since when Alertmanager runs."""
-        self._read_start = read_start
+        self._starts: tuple[str, ...] | None = None
         self._polled: set[str] = set()
-        """The alerts that fire, and the missing ones that an earlier list had."""
+        """The alerts that fire, and the missing ones that a list has had since the last start of Alertmanager."""
         self._store = store
         self._canaries = canaries
         self._clock = clock
@@ -186,14 +190,15 @@ class StalePauseRemover:
         self._missing_since: dict[CanaryRef, dict[str, datetime.datetime]] = {}
         """By the canary and the fingerprint of the alert."""
 
-    async def update(self, group: AlertGroup) -> None:
-        """Must be called with every complete list of firing alerts."""
+    async def update(self, group: AlertGroup, starts: tuple[str, ...] | None) -> None:
+        """Must be called with every complete list of firing alerts, and the starts of Alertmanager after that list."""
+        if starts is None or starts != self._starts:
+            self._polled.clear()
+        self._starts = starts
         now = self._clock.now()
         firing = {alert.fingerprint for alert in group.alerts}
         missing_since: dict[CanaryRef, dict[str, datetime.datetime]] = {}
         ended = self._polled - firing
-        if not (any(self._missing_since.values()) and ended and await self._has_all_alerts(now)):
-            ended.clear()
         async for canary in iterate_in_slices(one for one in self._store.canaries() if one.alert_pauses):
             known = self._missing_since.get(canary.ref, {})
             fingerprints = (pause.fingerprint for pause in canary.alert_pauses if pause.fingerprint not in firing)
@@ -207,10 +212,6 @@ class StalePauseRemover:
                 await self._remove(canary, stale)
         self._missing_since = missing_since
         self._polled = firing | {one for missing in missing_since.values() for one in missing if one in self._polled}
-
-    async def _has_all_alerts(self, now: datetime.datetime) -> bool:
-        started_at = await self._read_start()
-        return started_at is not None and (now - started_at).total_seconds() >= _STALE_AFTER_SECONDS
 
     async def _remove(self, canary: Canary, fingerprints: tuple[str, ...]) -> None:
         try:

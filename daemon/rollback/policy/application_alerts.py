@@ -62,8 +62,8 @@ def _began_before_requests(snapshot: CanarySnapshot, canary: Canary, alert: Aler
     has_served = traffic.has_had_weight or canary.status_weight or canary.abort_requested
     if canary.is_under_analysis and not has_served and _is_unreached(snapshot, canary):
         return True
-    start = max(filter(None, (traffic.first_request_at, canary.analysis_started_at)), default=alert.starts_at)
-    return start - alert.starts_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance)
+    start = max(filter(None, (traffic.first_request_at, canary.analysis_started_at)), default=alert.began_at)
+    return start - alert.began_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance)
 
 
 def _is_unreached(snapshot: CanarySnapshot, canary: Canary) -> bool:

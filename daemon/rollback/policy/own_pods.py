@@ -46,7 +46,7 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
     is_known = any((one.fingerprint, one.starts_at) == alert.key for one in canary.alert_pauses)
     is_waiting = canary.is_under_analysis and snapshot.receives_no_traffic
     window = datetime.timedelta(seconds=_drain_time.read_stated(alert))
-    if alert.starts_at < since if since is not None else is_waiting or is_known:
+    if alert.began_at < since if since is not None else is_waiting or is_known:
         window, why = max(window, LATE_ALERT), f"and before revision {canary.revision} had any request"
     else:
         why = "whose errors were still in the window of the rule"
@@ -55,7 +55,7 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
     for record in snapshot.records:
         zeroed_at = record.timeline.zeroed_at
         is_earlier = succession.is_for_other_release(record, canary)
-        if is_earlier and zeroed_at and not record.dry_run and zeroed_at < alert.starts_at < zeroed_at + window:
+        if is_earlier and zeroed_at and not record.dry_run and zeroed_at < alert.began_at < zeroed_at + window:
             return Decision(
                 Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
                 f"firing since {alert.starts_at.isoformat()}, shortly after Rollback {record.name}, {why}",
@@ -73,7 +73,7 @@ def check_doubt(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence)
     if other is None:
         return None
     window = _drain_time.estimate(alert)
-    if not math.isfinite(window) and alert.starts_at > other.zeroed_at:
+    if not math.isfinite(window) and alert.began_at > other.zeroed_at:
         window = LATE_ALERT.total_seconds()  # so it has begun while no other canary had requests
     since = max(other.zeroed_at, snapshot.traffic.started_at or other.zeroed_at)
     has_drained = (snapshot.now - since).total_seconds() > window + alert.keep_firing_for + _RESOLVE_SECONDS
@@ -101,7 +101,7 @@ def is_answered_by_strike(snapshot: CanarySnapshot, alert: Alert) -> bool:
 def check_strike_before_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
     """A short release reaches its promotion before the errors of its strike raise the alert. It is only noted."""
     due_at = find_end_of_strike_errors(snapshot, alert)
-    if due_at is None or alert.starts_at >= due_at:
+    if due_at is None or alert.began_at >= due_at:
         return None
     return Decision(
         Verdict.IGNORE,
@@ -141,7 +141,7 @@ def find_due_time(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime |
     window = _drain_time.estimate(alert)
     seconds = window if math.isfinite(window) else LATE_ALERT.total_seconds()
     due_at = formats.add_seconds(promotion.at, seconds + alert.keep_firing_for + _RESOLVE_SECONDS)
-    return due_at if alert.starts_at < due_at else None
+    return due_at if alert.began_at < due_at else None
 
 
 def has_outlasted_earlier_pods(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> bool:

@@ -61,7 +61,7 @@ def check_alert_start(snapshot: CanarySnapshot, alert: Alert) -> Decision | None
         if succession.is_for_other_release(record, canary)
     )
     started_at = max([canary.analysis_started_at, *(time for time in ended if time is not None)])
-    if started_at - alert.starts_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
+    if started_at - alert.began_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
         return Decision(
             Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
             f"firing since {alert.starts_at.isoformat()}, but revision {canary.revision} is under analysis "
@@ -92,10 +92,7 @@ def check_alert_not_handled(snapshot: CanarySnapshot, alert: Alert) -> Decision 
             continue
         # With a late watch, the rollback can have been for a revision that was replaced before the alert began.
         replaced_at = record.timeline.next_revision_began_at
-        if (
-            replaced_at is not None
-            and (alert.starts_at - replaced_at).total_seconds() > snapshot.limits.clock_tolerance
-        ):
+        if replaced_at is not None and (alert.began_at - replaced_at).total_seconds() > snapshot.limits.clock_tolerance:
             continue
         if (record.alert.fingerprint, record.alert.starts_at) == alert.key:
             return Decision(
@@ -113,7 +110,7 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
     promoted_at = snapshot.promotion.at or canary.analysis_started_at
     # The stable version takes the new template when the promotion starts, minutes before the promotion ends.
     started_at = snapshot.promotion.bake_started_at or canary.analysis_started_at
-    if started_at - alert.starts_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
+    if started_at - alert.began_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
         return Decision(
             Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
             f"firing since {alert.starts_at.isoformat()}, before the promotion began at {started_at.isoformat()}",
@@ -124,7 +121,7 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
     ]
     if escalated:
         return Decision(Verdict.IGNORE, Reason.ALREADY_HANDLED, f"already reported with Rollback {escalated[-1].name}")
-    if application_alerts.is_noted(canary, alert) and alert.starts_at < promoted_at:
+    if application_alerts.is_noted(canary, alert) and alert.began_at < promoted_at:
         detail = f"firing since {alert.starts_at.isoformat()}, before the requests of revision {canary.revision}"
         return Decision(Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION, detail)
     return Decision(
@@ -309,11 +306,6 @@ def check_not_rolling_back(snapshot: CanarySnapshot) -> Decision | None:
         Verdict.ROLL_BACK, Reason.ALREADY_ROLLING_BACK,
         f"Rollback {request.record_name} of revision {request.revision} is active",
     )  # fmt: skip
-
-
-def is_superseded(revision: str, received_at: datetime.datetime, canary: Canary | None, clock_tolerance: float) -> bool:
-    """Whether the canary has another revision or analysis. Its pods can still be those of ``revision``."""
-    return succession.is_outdated(revision, received_at, canary, clock_tolerance)
 
 
 def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:

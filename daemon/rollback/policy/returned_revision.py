@@ -139,6 +139,7 @@ def build_request(
         decided_at=now,
         record_name=next_record_name(canary, records),
         checksum=canary.checksum,
+        analysis_id=canary.analysis_id,
         originals=last.originals if last.needs_route_restore else (),
         severity=last.severity,
     )

@@ -42,6 +42,7 @@ def build_record(snapshot: CanarySnapshot, request: RollbackRequest) -> NewRollb
         dry_run=request.dry_run,
         started_at=request.received_at,
         decided_at=request.decided_at,
+        analysis_id=request.analysis_id,
         weights=request.weights,
         severity=request.severity,
         is_drill=request.is_drill,

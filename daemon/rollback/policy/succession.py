@@ -23,17 +23,19 @@ _SAME_DEPLOYMENT = datetime.timedelta(seconds=2)
 """A replica can observe the weight of a deployment this much earlier than its pod template."""
 
 
-def is_outdated(revision: str, received_at: datetime.datetime, canary: Canary | None, clock_tolerance: float) -> bool:
-    """Whether the canary has another revision, or a new analysis of the same one.
+def is_outdated(rollback: AnyRollback, canary: Canary | None, clock_tolerance: float) -> bool:
+    """Whether the canary has another revision than the rollback, or a new analysis of the same one.
 
-    Flagger keeps the start time of an analysis until the analysis ends.
+    The analysis that a rollback was decided in is never new, whatever the clocks say (invariant 23).
     """
-    if canary is None or not revision or not canary.revision:
+    if canary is None or not rollback.revision or not canary.revision:
         return False
-    if canary.revision != revision:
+    if canary.revision != rollback.revision:
         return True
-    if not controller_of(canary).traits.repeats_analysis:
+    is_own_analysis = bool(rollback.analysis_id) and rollback.analysis_id == canary.analysis_id
+    if is_own_analysis or not controller_of(canary).traits.repeats_analysis:
         return False
+    received_at = rollback.started_at if isinstance(rollback, Rollback) else rollback.received_at
     started_at = canary.analysis_started_at
     tolerance = datetime.timedelta(seconds=clock_tolerance)
     return canary.is_under_analysis and started_at is not None and started_at - received_at > tolerance
@@ -55,8 +57,7 @@ def is_replaced(
     rollback: AnyRollback, canary: Canary | None, workload: Workload | None, stable: Workload | None, tolerance: float
 ) -> bool:
     """Whether a new revision has ended the rollback."""
-    received_at = rollback.started_at if isinstance(rollback, Rollback) else rollback.received_at
-    is_new = is_outdated(rollback.revision, received_at, canary, tolerance) or has_other_configs(rollback, canary)
+    is_new = is_outdated(rollback, canary, tolerance) or has_other_configs(rollback, canary)
     return is_new and not describe_missing_pods(rollback, canary, workload, stable)
 
 

@@ -6,15 +6,18 @@ time prolongs that pause. Only a Rollout without such a step gets ``spec.paused`
 Argo Rollouts ignores an analysis whose step the Rollout has left, and repeats it later. A failed release could then
 pass. So ``hold_step`` chooses a step that lets each check of the Rollout run and count.
 
-The start of a pause is a time of Argo Rollouts. That it lies in Pullback's future does not make it Pullback's own: only
-the annotation of a hold does, or a distance of years (invariant 23).
+The start of a pause is a time of Argo Rollouts, whose clock can be minutes off, and can jump (invariant 23). So:
+
+- That a start lies in Pullback's future does not make it Pullback's own. Only the annotation of a hold does, or a
+  distance of years.
+- A hold prolongs the pause by more than a clock is wrong. The annotation keeps the start to which it returns.
+- Argo Rollouts decides when a pause is over. Pullback dates one that has passed so early that every clock agrees.
 
 A check that has passed does not run again: Pullback ends the wait before it, and puts the Rollout into the step after
 it. It cannot do so if the weight rises just before the check. Argo Rollouts goes from there into the check at once, and
 in any later step, it gives that weight before the pods exist.
 """
 
-import dataclasses
 import datetime
 
 from daemon.model.canary import Canary
@@ -23,12 +26,14 @@ from daemon.model.limit import TrafficLimit
 from daemon.model.rollout_steps import Enforcement, HeldAt, RolloutProgress, StepChange, StepCheck
 from daemon.traffic.controllers import hold_step
 
-_LEASE = datetime.timedelta(seconds=60)
+_MAX_CLOCK_ERROR = datetime.timedelta(minutes=10)
+_RENEWAL = datetime.timedelta(minutes=1)
+_LEASE = _MAX_CLOCK_ERROR + 2 * _RENEWAL
 """A hold of the detection ends this long after its last renewal. That outlasts a change of the leader."""
-_RENEWAL = datetime.timedelta(seconds=15)
+_AFTER_HOLD = datetime.timedelta(minutes=1)
+"""A pause that the detection has prolonged goes on for this time, but not for longer than its own duration."""
 _UNBOUNDED = datetime.timedelta(days=3650)
 """Added to the start for the pause of a person or an alert, which outlasts Pullback. Its end subtracts it again."""
-_CLOCK_TOLERANCE = datetime.timedelta(seconds=5)
 _NOTICE = datetime.timedelta(seconds=10)
 """Pullback acts on a pause before a check this long before its end. That is two passes of the limit task."""
 
@@ -43,15 +48,16 @@ def plan_hold(canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> En
     keeps_weight = canary.current_hold is not None and canary.current_hold.keeps_weight
     step = hold_step.find(canary, restarts=limit.find(Cause.STRIKE) is not None and not keeps_weight)
     is_unbounded = limit.is_paused
+    pause_start = _find_pause_start(progress, step, held, now)
     if step > progress.index:
         change = _plan_passage(progress, now, is_unbounded=is_unbounded)
     elif _is_pause(progress, step):
-        change = _plan_pause(progress, step, now, is_unbounded=is_unbounded)
+        change = _plan_pause(progress, step, pause_start, now, is_unbounded=is_unbounded)
     else:
         change = StepChange(step) if step < progress.index else None
     needs_spec_pause = step <= progress.index and not _is_pause(progress, step) and _may_pause(canary, progress, step)
     return Enforcement(
-        HeldAt(canary.run, step, hold_step.count_passed(progress, held)),
+        HeldAt(canary.run, step, hold_step.count_passed(progress, held), pause_start),
         step=change or _plan_stray_pause(progress),
         is_paused=_plan_spec_pause(canary, progress, is_needed=needs_spec_pause),
     )
@@ -123,15 +129,38 @@ def _plan_stray_pause(progress: RolloutProgress) -> StepChange | None:
     return StepChange(progress.index) if is_stray else None
 
 
+def _find_pause_start(
+    progress: RolloutProgress, step: int, held: HeldAt | None, now: datetime.datetime
+) -> datetime.datetime | None:
+    """The start that the pause ``step`` has without a hold. None unless the Rollout waits there for a time."""
+    duration = progress.steps[step].duration if step <= progress.index and _is_pause(progress, step) else None
+    if duration is None:
+        return None
+    if step < progress.index or progress.is_resumed:
+        start = now - duration - _MAX_CLOCK_ERROR
+    else:
+        start = _read_pause_start(held, step) or _find_real_start(progress.paused_at or now, now)
+    return start.replace(microsecond=0)
+
+
+def _read_pause_start(held: HeldAt | None, step: int) -> datetime.datetime | None:
+    return held.pause_start if held is not None and held.step == step else None
+
+
 def _plan_pause(
-    progress: RolloutProgress, step: int, now: datetime.datetime, *, is_unbounded: bool
+    progress: RolloutProgress,
+    step: int,
+    own_start: datetime.datetime | None,
+    now: datetime.datetime,
+    *,
+    is_unbounded: bool,
 ) -> StepChange | None:
+    """``own_start`` is that of the pause without a hold."""
     present = progress.paused_at if step == progress.index else None
     duration = progress.steps[step].duration
-    if duration is None:
+    if duration is None or own_start is None:
         return None if present is not None else StepChange(step, now)
-    is_over = step < progress.index or progress.is_resumed
-    start = _find_real_start(present, now) if present is not None else now - duration * is_over
+    start = _find_real_start(present or own_start, now)
     if is_unbounded:
         start += _UNBOUNDED
     elif start + duration < now + _LEASE - _RENEWAL:
@@ -141,20 +170,21 @@ def _plan_pause(
 
 def _plan_end(canary: Canary, progress: RolloutProgress, held: HeldAt | None, now: datetime.datetime) -> Enforcement:
     index, start = progress.index, progress.paused_at
-    was_held = held is not None and held.step == index
-    rest = dataclasses.replace(held, step=None) if held is not None and index < held.reached else None
+    rest = HeldAt(held.run, None, held.reached) if held is not None and index < held.reached else None
+    kept = rest
     change = _plan_stray_pause(progress) if held is not None else None
     if start is not None and _is_pause(progress, index):
-        own_start, duration = _find_start_after_hold(start, now, is_held=was_held), progress.steps[index].duration
-        # Pullback has dated the pause of a hold. A controller whose clock is behind would not see that it is over.
-        is_over = duration is None or (was_held and own_start + duration <= now)
-        if rest is not None and is_over and not progress.other_pauses:
+        duration = progress.steps[index].duration
+        own_start = _find_start_after_hold(start, duration, _read_pause_start(held, index), now)
+        if rest is not None and duration is None and not progress.other_pauses:
             change = StepChange(index, resumes=True)
         elif own_start != start:
             change = StepChange(index, own_start)
+        if own_start != _find_real_start(start, now):
+            kept = held  # the next pass needs it again if this write fails
     if rest is not None:
         change = _plan_skip(progress, rest, change, now) or change
-    return Enforcement(rest, step=change, is_paused=_plan_spec_pause(canary, progress, is_needed=False))
+    return Enforcement(kept, step=change, is_paused=_plan_spec_pause(canary, progress, is_needed=False))
 
 
 def _plan_skip(
@@ -172,10 +202,17 @@ def _plan_skip(
     return StepChange(following) if is_due else None
 
 
-def _find_start_after_hold(start: datetime.datetime, now: datetime.datetime, *, is_held: bool) -> datetime.datetime:
-    """A renewal moves the start less than ``_LEASE`` ahead. If Pullback misses its end, it expires by itself."""
+def _find_start_after_hold(
+    start: datetime.datetime,
+    duration: datetime.timedelta | None,
+    own_start: datetime.datetime | None,
+    now: datetime.datetime,
+) -> datetime.datetime:
+    """The start of a pause that no longer holds. Without ``own_start``, a prolonged one expires by itself."""
     real = _find_real_start(start, now)
-    return now if is_held and now + _CLOCK_TOLERANCE < real < now + _LEASE else real
+    if own_start is None or duration is None:
+        return real
+    return min(real, max(own_start, min(now, now + _AFTER_HOLD - duration)))
 
 
 def _find_real_start(start: datetime.datetime, now: datetime.datetime) -> datetime.datetime:

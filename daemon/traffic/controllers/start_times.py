@@ -4,7 +4,9 @@ The time of a controller can be too early: it stays when a new revision replaces
 from ``managedFields`` can be too late: it changes with every write, also one of ``replicas``.
 
 A controller whose clock is behind also states too early a time. The write that begins or ends a release shows by how
-much. Later writes change nothing, so a slow one cannot look like a new analysis.
+much. Later writes change nothing, so neither a slow one nor a clock that has jumped can look like a new analysis.
+
+An analysis has started before a replica observes it, whatever the clock of a controller or an API server says.
 """
 
 import dataclasses
@@ -14,6 +16,8 @@ from collections.abc import Iterable, Sequence
 from daemon.model.canary import Canary, Workload
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 
+_MAX_LEAD = datetime.timedelta(seconds=2)
+"""Pullback knows the time of the API server only to about a second."""
 _MOMENT = datetime.timedelta(milliseconds=1)
 """Kubernetes states its times in whole seconds. This puts two deployments of one second in order."""
 
@@ -28,7 +32,8 @@ def correct_analysis_start(canary: Canary, known: Canary, now: datetime.datetime
         canary = with_start(canary, started_at)
     if (known.revision, known.config_hash) == (canary.revision, canary.config_hash):
         known_start = known.analysis_started_at
-        if started_at is not None and known_start is not None and known_start > started_at:
+        is_same_analysis = known.is_releasing and canary.is_releasing and known.analysis_id == canary.analysis_id
+        if started_at is not None and known_start is not None and (is_same_analysis or known_start > started_at):
             return dataclasses.replace(canary, analysis_started_at=known_start)
         return canary
     if known.is_under_analysis and canary.is_under_analysis:
@@ -67,6 +72,12 @@ def restart_after_return(canary: Canary, workload: Workload | None, revisions: S
     if started_at and replaced_at and returned_at and started_at < replaced_at <= returned_at:
         return with_start(canary, max(returned_at, replaced_at + _MOMENT))
     return canary
+
+
+def limit_start(canary: Canary, now: datetime.datetime) -> Canary:
+    """The canary with a start that is not in the future. Each alert would look older than such a start."""
+    started_at = canary.analysis_started_at
+    return with_start(canary, now) if started_at is not None and started_at > now + _MAX_LEAD else canary
 
 
 def with_start(canary: Canary, started_at: datetime.datetime | None) -> Canary:

@@ -1,49 +1,92 @@
-"""The time by which Pullback works is that of the API server (invariant 23).
+"""The clock by which Pullback works. No single wrong clock moves it (invariant 23).
 
 Pullback compares its own times with those in objects and alerts, and with those of its other replicas and commands. The
-clock of a node or a laptop can be minutes off. Each answer of the API server has its time, so all can use that one.
+clock of a node or a laptop can be minutes off, so all of them start with the time of the API server. After that:
 
-- The local clock stays as it is while the answers agree with it. Otherwise it gets the least correction that fits.
-- After the first answer, a large correction needs all answers of some seconds. One of several API servers can be wrong.
+- The clock runs on monotonic time. It ignores a jump of the local clock, and one of the API server.
+- If both of them have jumped alike, the process was suspended. The clock follows at once.
+- If the API server comes to agree with the local clock, its earlier time was wrong. The clock catches up gradually,
+  because a jump would end each wait that is in progress.
 """
 
+import dataclasses
 import datetime
-import email.utils
+import math
+from collections.abc import Callable, Sequence
 
 from daemon.util import system
 
-_PRECISION = datetime.timedelta(seconds=1)
-"""The header ``Date`` is rounded down to a second."""
-_EARLIEST_YEAR, _LATEST_YEAR = 2000, 3000
-"""Other times are no reading of a clock, and would overflow."""
-_SMALL = datetime.timedelta(seconds=2)
-_PATIENCE = datetime.timedelta(seconds=10)
+_PRECISION_SECONDS = 1.0
+"""Kubernetes rounds its times down to a second."""
+_DRIFT_SECONDS = 2.0
+"""Two clocks that differ by no more than this agree."""
+_CATCH_UP_RATE = 0.2
+"""Seconds per second."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Reading:
+    """The Unix time that an API server has stated, between two monotonic times.
+
+    An *offset* is the Unix time of a clock minus the monotonic time.
+    """
+
+    stated: float
+    sent_at: float
+    received_at: float
+
+    def find_nearest(self, offset: float) -> float:
+        """The possible offset of the API server that is nearest to this one."""
+        return min(max(offset, self.stated - self.received_at), self.stated + _PRECISION_SECONDS - self.sent_at)
+
+    def agrees_with(self, offset: float) -> bool:
+        return abs(self.find_nearest(offset) - offset) <= _DRIFT_SECONDS
 
 
 class ClusterClock:
-    """Implements ``system.Clock``. Until the first answer, it shows the ``local`` time."""
+    """Implements ``system.Clock``. Until its first reading, it shows the ``local`` time."""
 
-    def __init__(self, local: system.Clock) -> None:
-        self.local = local
-        self._offset = datetime.timedelta()
-        self._is_set = False
-        self._doubted_since: datetime.datetime | None = None
+    def __init__(self, local: system.Clock, monotonic: Callable[[], float]) -> None:
+        self._local = local
+        self._monotonic = monotonic
+        self._offset: float | None = None
+        self._local_error = 0.0
+        """How far the local clock was ahead at the last reading that counted."""
+        self._error = 0.0
+        """How far this clock was ahead at ``_corrected_at``."""
+        self._corrected_at = 0.0
 
     def now(self) -> datetime.datetime:
-        return self.local.now() + self._offset
+        if self._offset is None:
+            return self._local.now()
+        return datetime.datetime.fromtimestamp(self._monotonic() + self._offset + self._find_error(), datetime.UTC)
 
-    def follow(self, date: str, sent_at: datetime.datetime) -> None:
-        """``date`` is the header of an answer that has just arrived. ``sent_at`` is the local time of its request."""
-        try:
-            stated = email.utils.parsedate_to_datetime(date).replace(tzinfo=datetime.UTC)
-        except ValueError, OverflowError:
+    def is_local_time(self, reading: Reading) -> bool:
+        return reading.agrees_with(self._read_local_offset())
+
+    def follow(self, readings: Sequence[Reading]) -> None:
+        """The readings can be of several API servers. The one that is nearest to the local clock counts."""
+        local = self._read_local_offset()
+        reading = min(readings, key=lambda one: abs(one.find_nearest(local) - local))
+        if self._offset is None:
+            expected = local
+        elif reading.agrees_with(self._offset):
+            expected = self._offset
+        elif reading.agrees_with(local - self._local_error):
+            expected = local - self._local_error
+        elif reading.agrees_with(local):
+            expected = local
+            self._error = self._find_error() + self._offset - local
+            self._corrected_at = self._monotonic()
+        else:
             return
-        if not _EARLIEST_YEAR <= stated.year < _LATEST_YEAR:
-            return
-        received_at = self.local.now()
-        offset = min(max(self._offset, stated - received_at), stated + _PRECISION - sent_at)
-        if self._is_set and abs(offset - self._offset) > _SMALL:
-            self._doubted_since = self._doubted_since or received_at
-            if abs(received_at - self._doubted_since) < _PATIENCE:
-                return
-        self._offset, self._is_set, self._doubted_since = offset, True, None
+        self._offset = reading.find_nearest(expected)
+        self._local_error = local - self._offset
+
+    def _read_local_offset(self) -> float:
+        return self._local.now().timestamp() - self._monotonic()
+
+    def _find_error(self) -> float:
+        """How far this clock is still ahead."""
+        caught_up = _CATCH_UP_RATE * (self._monotonic() - self._corrected_at)
+        return math.copysign(max(0.0, abs(self._error) - caught_up), self._error)

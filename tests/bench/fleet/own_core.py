@@ -19,7 +19,6 @@ from daemon.app import runtime
 from daemon.app.dependencies import Dependencies
 from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields
 from tests.bench.fleet import cluster
-from tests.support.simulation.network import dated_answers
 
 _IS_DAEMON = contextvars.ContextVar("is_daemon", default=False)
 _thread_time, _run_handle = time.thread_time, asyncio.Handle._run
@@ -93,8 +92,7 @@ class OwnCore:
         managed_fields.now = cluster.utc_now
         tokens = {"tester": "tester", "daemon": "daemon"}
         async with Plane([self.folder / "crds", "helm/pullback/crds"], ["pullback"], tokens=tokens) as self.plane:
-            with dated_answers(cluster.utc_now):
-                return await super().run()
+            return await super().run()
 
     async def install(self, config):
         """The chart changes no default of the detection."""

@@ -1,31 +1,24 @@
 """An Alertmanager that has just started lacks alerts that still fire, whatever its clock says."""
 
-import datetime
-import email.utils
-
 import aiohttp
-import pytest
 from aiohttp import web
 
-from daemon.app.dependencies import SystemClock
 from daemon.monitoring.alertmanager.alerts import AlertmanagerAlerts
 from tests.support.servers.handler_server import HandlerServer
 
 
-@pytest.mark.parametrize("offset", [0, -240, 240])
-async def test_the_start_is_read_by_the_own_clock(offset):
-    clock = SystemClock()
+async def test_a_restart_shows_also_if_the_clock_was_set_back():
+    stated = iter(["2027-01-08T12:00:00Z", "2027-01-08T12:00:00Z", "2027-01-08T11:56:00Z", None])
 
     async def answer(_):
-        now = clock.now() + datetime.timedelta(seconds=offset)
-        uptime = (now - datetime.timedelta(seconds=20)).isoformat()
-        return web.json_response({"uptime": uptime}, headers={"Date": email.utils.format_datetime(now, usegmt=True)})
+        return web.json_response({"uptime": next(stated)})
 
     async with HandlerServer(answer) as server, aiohttp.ClientSession() as session:
         access = {"bearer_token_file": None, "username": "", "password_file": None, "timeout": 30}
         alerts = AlertmanagerAlerts(
             session, urls=[server.make_url("")], receiver="", is_selected=bool, **access, ca_file=None, headers={}
         )
-        started_at = await alerts.read_latest_start(clock)
+        first, same, restarted, unknown = [await alerts.read_starts() for _ in range(4)]
 
-    assert 15 < (clock.now() - started_at).total_seconds() < 60
+    assert first == same != restarted
+    assert (restarted is None, unknown is None) == (False, True)

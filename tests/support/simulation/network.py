@@ -5,7 +5,6 @@ delay of each message. Runs with the same seed are equal, and other seeds lead t
 """
 
 import asyncio
-import contextlib
 import contextvars
 import datetime
 import functools
@@ -15,9 +14,7 @@ import random
 import socket
 from collections import deque
 from collections.abc import Callable, Coroutine
-from email.utils import format_datetime
 from typing import Any
-from unittest import mock
 
 Address = tuple[str, int]
 Message = bytes | Exception | None
@@ -38,17 +35,7 @@ def run[Result](main: Callable[[SimulatedLoop], Coroutine[Any, Any, Result]], se
     with asyncio.Runner(loop_factory=lambda: SimulatedLoop(seed)) as runner:
         loop = runner.get_loop()
         assert isinstance(loop, SimulatedLoop)
-        with dated_answers(loop.now):
-            return runner.run(main(loop))
-
-
-def dated_answers(now: Callable[[], datetime.datetime]) -> contextlib.AbstractContextManager[object]:
-    """The servers of this process state this time in their answers. The daemon follows that of the API server."""
-    return mock.patch("aiohttp.web_response.rfc822_formatted_time", functools.partial(_format_date, now))
-
-
-def _format_date(now: Callable[[], datetime.datetime]) -> str:
-    return format_datetime(now(), usegmt=True)
+        return runner.run(main(loop))
 
 
 def in_virtual_time(test):

@@ -45,6 +45,7 @@ async def test_the_second_poll_has_the_time_of_the_rule(reason, status, rules, e
     async with HandlerServer(answer) as server, aiohttp.ClientSession() as session:
         poller = AlertPoller(
             alerts=alerts,
+            read_starts=mock.AsyncMock(),
             intake=intake,
             stale_pauses=mock.AsyncMock(),
             cache=mock.Mock(),

@@ -38,6 +38,7 @@ async def receive(alert: Alert, source: AlertSource = AlertSource.ALERTMANAGER) 
         cache=unused,
         live=unused,
         is_given=unused,
+        read_clock_lag=unused,
         labels=unused,
         response_timeout=1.0,
     )

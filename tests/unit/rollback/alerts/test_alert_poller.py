@@ -70,6 +70,7 @@ def poll(
     type(cache).has_synced = mock.PropertyMock(side_effect=is_ready)
     poller = AlertPoller(
         alerts=alerts,
+        read_starts=mock.AsyncMock(),
         intake=mock.Mock(receive=lambda group, *_: receive(group), alerts_missing=asyncio.Event()),
         stale_pauses=mock.AsyncMock(),
         cache=cache,
@@ -151,13 +152,8 @@ class PausedCanary:
         clock: Any = SimpleNamespace(now=lambda: samples.after(0) + datetime.timedelta(seconds=self.seconds))
         observer: Any = SimpleNamespace(task_failed=lambda _ref, _leader_task, error: self.failures.append(error))
         canaries: Any = self
-        self.remover = StalePauseRemover(
-            store=store, canaries=canaries, clock=clock, observer=observer, read_start=self._read_start
-        )
-        self.alertmanager_started_at = None
-
-    async def _read_start(self):
-        return self.alertmanager_started_at
+        self.remover = StalePauseRemover(store=store, canaries=canaries, clock=clock, observer=observer)
+        self.starts = None
 
     async def remove_alert_pauses(self, _: CanaryRef, fingerprints: Sequence[str]) -> Canary:
         if self.problem is not None:
@@ -169,7 +165,7 @@ class PausedCanary:
         """Handles a list of firing alerts at this time."""
         self.seconds = seconds
         alerts = tuple(samples.alert(fingerprint=one) for one in fingerprints)
-        await self.remover.update(AlertGroup(alerts=alerts, truncated=0, group_key="", receiver=""))
+        await self.remover.update(AlertGroup(alerts=alerts, truncated=0, group_key="", receiver=""), self.starts)
         return bool(self.canary.alert_pauses)
 
     async def _put(self, request):
@@ -183,14 +179,15 @@ async def test_a_pause_is_removed_when_its_alert_is_missing_for_three_minutes() 
 
 
 @pytest.mark.parametrize(
-    ("started", "polled", "stays"),
-    [(-600, "w1", False), (3, "w1", True), (-600, "other", True)],
-    ids=["ended", "restarted", "from another sender"],
+    ("starts", "polled", "stays"),
+    [(("12:00",), "w1", False), (("11:56",), "w1", True), (None, "w1", True), (("12:00",), "other", True)],
+    ids=["ended", "restarted with a clock that is behind", "start unknown", "from another sender"],
 )
-async def test_a_pause_ends_soon_after_its_polled_alert(started, polled, stays):
+async def test_a_pause_ends_soon_after_its_polled_alert(starts, polled, stays):
     paused = PausedCanary()
-    paused.alertmanager_started_at = samples.after(started)
+    paused.starts = ("12:00",)
     await paused.is_paused_after(0, polled)
+    paused.starts = starts
     assert [await paused.is_paused_after(seconds) for seconds in (5, 10, 20)] == [True, True, stays]
 
 

@@ -63,12 +63,29 @@ def test_the_step_in_which_it_waits(steps, index, held, struck, is_paused):
 
 
 @pytest.mark.parametrize("duration", [1, 15, "30", "10m", "2h"])
-def test_a_hold_of_the_detection_ends_a_minute_after_its_last_renewal(duration):
+def test_a_hold_of_the_detection_outlasts_a_wrong_clock_and_then_expires(duration):
     steps = (20, {"pause": {"duration": duration}})
     seconds = {"10m": 600, "2h": 7200}.get(duration) or int(duration)
     renewed = plan(steps, Cause.SUSPICION, index=1, paused_at=ago(seconds - 1)).step.paused_at
-    assert renewed == ago(seconds - 60)
+    assert renewed == ago(seconds - 720)
     assert plan(steps, Cause.SUSPICION, index=1, paused_at=renewed).step is None
+
+
+@pytest.mark.parametrize(
+    ("duration", "elapsed", "left"), [(30, 25, 30), (600, 590, 60), (600, 100, 500), (7200, 100, 7100)]
+)
+def test_after_a_hold_of_the_detection_the_pause_keeps_its_own_end_or_lasts_a_minute(duration, elapsed, left):
+    steps = (20, {"pause": {"duration": duration}})
+    held = plan(steps, Cause.SUSPICION, index=1, paused_at=ago(elapsed))
+    start = held.step.paused_at if held.step else ago(elapsed)
+    assert plan(steps, Cause.SUSPICION, held=held.held_at, index=1, paused_at=start) == Enforcement(held.held_at)
+
+    ended = plan(steps, None, held=held.held_at, index=1, paused_at=start)
+    if ended.step is not None:
+        assert plan(steps, None, held=ended.held_at, index=1, paused_at=start) == ended  # its write has failed
+        start = ended.step.paused_at
+    assert start == ago(duration - left)
+    assert plan(steps, None, held=ended.held_at, index=1, paused_at=start) == Enforcement()
 
 
 @pytest.mark.parametrize("cause", [Cause.PERSON, Cause.ALERT])
@@ -300,18 +317,27 @@ def test_a_pause_of_a_controller_whose_clock_is_ahead_is_never_shortened(seconds
     assert ended.step == StepChange(1, ago(-seconds))
 
 
-def test_a_pause_that_has_passed_ends_with_the_hold_by_no_clock():
-    """The clock of the controller can be behind, so an early start would not end the pause."""
+def test_a_pause_that_has_passed_ends_with_the_hold_by_every_clock():
+    """The clock of the controller can be behind, so the start is ten minutes too early."""
     paused = plan((20, TIMED), Cause.PERSON, index=1, is_resumed=True)
     ended = plan((20, TIMED), None, held=paused.held_at, index=1, paused_at=paused.step.paused_at)
-    assert ended.step == StepChange(1, resumes=True)
+    assert ended.step == StepChange(1, ago(630))
 
 
-def test_a_hold_lasts_a_minute_by_the_clock_of_the_controller():
+@pytest.mark.parametrize("cause", [Cause.PERSON, Cause.ALERT])
+def test_a_hold_does_not_end_a_repeated_pause_of_a_controller_whose_clock_is_behind(cause):
+    """The pause has just begun, by a clock that is two minutes behind."""
+    steps = (20, TIMED, 50, TIMED, 80, TIMED)
+    paused = plan(steps, cause, held=HeldAt("rev2/", None, 5), index=3, paused_at=ago(120))
+    ended = plan(steps, None, held=paused.held_at, index=3, paused_at=paused.step.paused_at)
+    assert ended.step == StepChange(3, ago(120))
+
+
+def test_a_hold_lasts_by_the_clock_of_the_controller():
     written = {"time": "2030-01-01T00:00:00Z", "fieldsV1": {"f:status": {"f:conditions": {}}}}
     status = {"conditions": [{"lastUpdateTime": "2030-01-01T00:02:00Z"}]}
     lead = read_progress({"metadata": {"managedFields": [written]}, "status": status}, has_own_pause=False).clock_lead
-    assert plan((20, TIMED), Cause.SUSPICION, index=1, paused_at=ago(-120), clock_lead=lead).step.paused_at == ago(-150)
+    assert plan((20, TIMED), Cause.SUSPICION, index=1, paused_at=ago(-120), clock_lead=lead).step.paused_at == ago(-810)
 
 
 def test_the_retry_after_a_rollback_skips_no_step():

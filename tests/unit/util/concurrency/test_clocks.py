@@ -1,30 +1,42 @@
-"""Pullback works by the time of the API server."""
+"""Pullback works by the time of the API server, and no single wrong clock moves it."""
 
-import datetime
-import email.utils
+import itertools
+import math
 
 import pytest
 
-from daemon.util.concurrency.clocks import ClusterClock
+from daemon.util.concurrency.clocks import ClusterClock, Reading
 from tests.support.builders import samples
+
+INTERVAL = 30.3
 
 
 class Node:
-    """``seconds`` is the true time, and ``error`` that of the local clock."""
+    """``seconds`` is the true time, ``error`` that of the local clock, and ``suspended`` what monotonic time lacks."""
 
     def __init__(self, error):
-        self.seconds, self.error = 0.25, error
-        self.clock = ClusterClock(self)
+        self.seconds = 0.25
+        self.error = error
+        self.suspended = 0
+        self.clock = ClusterClock(self, self.monotonic)
 
     def now(self):
         return samples.after(self.seconds + self.error)
 
-    def ask(self, *, server_error=0, delay=0.01):
-        sent_at, stated = self.now(), samples.after(self.seconds + server_error)
+    def monotonic(self):
+        return self.seconds - self.suspended
+
+    def read_error(self):
+        return round((self.clock.now() - samples.after(self.seconds)).total_seconds(), 4)
+
+    def ask(self, server_errors=(0,), delay=0.01):
+        """Returns the error of the clock just before the next reading."""
+        sent_at = self.monotonic()
+        stated = [math.floor(samples.after(self.seconds + error).timestamp()) for error in server_errors]
         self.seconds += delay
-        self.clock.follow(email.utils.format_datetime(stated, usegmt=True), sent_at)
-        self.seconds += 1.3
-        return (self.clock.now() - samples.after(self.seconds)) / datetime.timedelta(seconds=1)
+        self.clock.follow([Reading(one, sent_at, self.monotonic()) for one in stated])
+        self.seconds += INTERVAL
+        return self.read_error()
 
 
 @pytest.mark.parametrize("delay", [0.001, 30])
@@ -34,27 +46,41 @@ def test_a_right_clock_stays_exactly_as_it_is(delay):
 
 
 @pytest.mark.parametrize("error", [-3600, -120, -3, 3, 120])
-def test_the_first_answer_corrects_a_wrong_clock(error):
+def test_the_first_reading_corrects_a_wrong_clock(error):
     node = Node(error)
+    assert node.read_error() == error
     assert abs(node.ask()) < 1.1
     assert abs([node.ask() for _ in range(20)][-1]) < 0.2
 
 
-def test_one_wrong_api_server_of_several_changes_nothing():
+@pytest.mark.parametrize("error", [-120, 120])
+def test_one_wrong_api_server_of_several_changes_nothing(error):
     node = Node(0)
-    assert {node.ask(server_error=120 * (number % 3 == 2)) for number in range(60)} == {0}
+    assert node.ask([error, 0, error]) == 0
+    assert {node.ask([error]) for _ in range(60)} == {0}
+
+
+@pytest.mark.parametrize(("before", "after"), [(0, 120), (0, -120), (120, 0), (-120, 0)])
+def test_a_jump_of_the_local_clock_changes_nothing(before, after):
+    node = Node(before)
+    node.ask()
+    node.error = after
+    assert max(abs(error) for error in (node.read_error(), node.ask(), node.ask())) < 1.1
 
 
 @pytest.mark.parametrize("error", [-120, 120])
-def test_it_follows_when_the_local_clock_is_set(error):
+def test_it_leaves_the_time_of_a_wrong_api_server_without_a_jump(error):
+    node = Node(0)
+    errors = [node.ask([error]), *(node.ask() for _ in range(25))]
+    assert abs(errors[0] - error) < 1.1
+    assert max(abs(later - earlier) for earlier, later in itertools.pairwise(errors)) < INTERVAL / 4
+    assert errors[-1] == 0
+
+
+@pytest.mark.parametrize("error", [0, -120, 120])
+def test_it_follows_at_once_after_the_machine_was_suspended(error):
     node = Node(error)
     node.ask()
-    node.error = 0
-    assert abs([node.ask() for _ in range(10)][-1]) < 1.1
-
-
-@pytest.mark.parametrize("date", ["", "yesterday", "Tue, 99 Jan 2027 03:55:31 GMT", "31 Dec 9999 23:59:59 GMT"])
-def test_an_answer_without_a_time_changes_nothing(date):
-    node = Node(120)
-    node.clock.follow(date, node.now())
-    assert node.clock.now() == node.now()
+    node.seconds += 8 * 3600
+    node.suspended = 8 * 3600
+    assert abs(node.ask()) < 1.1

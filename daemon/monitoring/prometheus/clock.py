@@ -1,0 +1,42 @@
+"""Measures how far the clock of Prometheus is behind Pullback's (invariant 23).
+
+Prometheus dates its alerts. If it is behind, an alert about a new revision looks older than that revision. A clock that
+is ahead counts as right: another server can have sent the alert, and a correction would then refuse it.
+"""
+
+import asyncio
+import contextlib
+import datetime
+
+from daemon.monitoring.prometheus.api import PrometheusApi
+from daemon.util import errors, system
+
+_INTERVAL_SECONDS = 30.0
+_MIN_LAG_SECONDS = 2.0
+"""VictoriaMetrics rounds the time of a query."""
+_MAX_LAG_SECONDS = 3600.0
+"""A larger difference is no reading of a clock."""
+
+
+class PrometheusClock:
+    """``lag`` is 0 until Prometheus has answered. After an error, the last result stays."""
+
+    def __init__(self, api: PrometheusApi, clock: system.Clock) -> None:
+        self._api = api
+        self._clock = clock
+        self.lag = datetime.timedelta()
+
+    async def run(self) -> None:
+        """Runs until it is cancelled."""
+        while True:
+            with contextlib.suppress(errors.ExternalError):
+                await self.measure()
+            await asyncio.sleep(_INTERVAL_SECONDS)
+
+    async def measure(self) -> None:
+        """Raises ExternalError."""
+        sent_at = self._clock.now().timestamp()
+        match await self._api.read("GET", "query", {"query": "time()"}):
+            case {"result": [int(stated) | float(stated), _] | [{"value": [int(stated) | float(stated), _]}]}:
+                is_behind = sent_at - _MAX_LAG_SECONDS < stated < sent_at - _MIN_LAG_SECONDS
+                self.lag = datetime.timedelta(seconds=sent_at - stated if is_behind else 0)
