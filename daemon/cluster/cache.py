@@ -163,12 +163,12 @@ class ClusterCache(abc.ABC):
 
     def ingresses(self, canary: Canary) -> list[Route]:
         """Those that lead to either version. They need no consent, because they cannot leave their namespace."""
-        return [route for route in self.routes_to(canary.backends.of_both_versions) if route.ref.kind == "Ingress"]
+        return [route for route in self.routes_to(canary.backends.of_both_versions) if route.splits_by_alternative]
 
     def main_ingresses(self, service: Service) -> list[Route]:
         """The ordinary Ingresses that lead to this Service."""
         reaching = self.routes_to(CanaryBackends(service[0], shared=frozenset({service})))
-        return [route for route in reaching if route.ref.kind == "Ingress" and not route.is_alternative]
+        return [route for route in reaching if route.splits_by_alternative and not route.is_alternative]
 
     def routes_with_same_hosts(self, route: Route) -> Iterator[Route]:
         return self._routes.same_hosts(route)

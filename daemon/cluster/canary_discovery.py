@@ -24,7 +24,7 @@ from daemon.model.service import ServiceSpec
 from daemon.traffic import ownership
 from daemon.traffic.routing import routes
 from daemon.traffic.routing.backends import base_name
-from daemon.traffic.routing.kinds.nginx_ingress import find_main_backends
+from daemon.traffic.routing.kinds.ingress.nginx import find_main_backends
 from daemon.util.concurrency.time_slices import END_SLICE, UpdatePriority, UpdateQueue
 
 _MAX_QUICK_BACKENDS = 200
@@ -214,7 +214,7 @@ class CanaryDiscovery:
             # A rollback can have replaced the backends that declared the canary.
             declared = self._declared_before_rollback(route)
             if declared is None:
-                is_stand_in = route.ref.kind == "Ingress"
+                is_stand_in = route.splits_by_alternative
                 expected = self._expect_for_ingress(route) if is_stand_in else self._expect_for_route(route)
                 # One deployment can remove the canary and make its version the stable one.
                 described = self._find_described_revision(route, expected)
@@ -266,7 +266,7 @@ class CanaryDiscovery:
 
     def _find_described_revision(self, route: Route, expected: CanaryBackends | None) -> CanaryRevision | None:
         """The last release of this object. For an Ingress, that of the service for which it stands in."""
-        if route.ref.kind == "Ingress":
+        if route.splits_by_alternative:
             last = self._names.find_last_release(min(expected.stable).key) if expected is not None else None
             return last if last is not None and last.canary_kind.kind == "Ingress" else None
         records = self._list_revisions(route.ref)
@@ -457,7 +457,7 @@ class CanaryDiscovery:
         names = [route.ref.name]
         if discovery.has_precedence(claims, rivals):
             usual = []
-            if route.ref.kind == "Ingress":
+            if route.splits_by_alternative:
                 mains = discovery.list_main_names(main for one in stable for main in self._store.main_ingresses(one))
                 usual = mains or sorted(base_name(name) for _, name in stable)
             names = [*self._names.list_names(route.ref.namespace, stable, route.ref.name), *usual, *names]

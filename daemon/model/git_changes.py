@@ -7,12 +7,14 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from daemon.model.field_owner import FieldOwner
 from daemon.model.route import PatchOperation, RouteRef
+from daemon.util.parsing import lenient
 from daemon.util.parsing.pointers import split_pointer
 from daemon.util.parsing.text import to_single_line
 
 _MAX_CHANGES = 6
 _MAX_VALUE_LENGTH = 120
 _PLAIN_KEY = re.compile(r"[A-Za-z_]\w*")
+_INNERMOST_OBJECT = re.compile(r"\{[^{}]*\}")
 _STABLE_VALUE = re.compile("stable|primary", re.IGNORECASE)
 
 
@@ -68,7 +70,16 @@ def _describe_change(operation: PatchOperation, before: object) -> str:
     ).removeprefix(".")
     if operation.op == "remove":
         return f"remove {path}"
+    if groups := _describe_groups(before, operation.value):
+        return f"{path}: {groups}"
     return f"{path}: {'' if before is None else f'{_format(before)} -> '}{_format(operation.value)}"
+
+
+def _describe_groups(before: object, after: object) -> str:
+    """The changed objects within a JSON text, such as the target groups of an ALB. Empty for other values."""
+    old, new = (_INNERMOST_OBJECT.findall("".join(lenient.text(value).split())) for value in (before, after))
+    changed = [pair for pair in zip(old, new, strict=False) if pair[0] != pair[1]]
+    return ", ".join(" -> ".join(group[:_MAX_VALUE_LENGTH] for group in pair) for pair in changed[:_MAX_CHANGES])
 
 
 def _format(value: object) -> str:

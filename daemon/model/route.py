@@ -129,7 +129,9 @@ class Rule:
     group: str = ""
     """Rules of one group are evaluated together by the data plane, so Pullback closes all of them or none."""
     pins_sessions: bool = False
-    """Sessions stay with a backend whose weight is 0."""
+    """Sessions stay with a backend whose weight is 0, so the planner replaces that backend."""
+    keeps_sessions: bool = dataclasses.field(default=False, kw_only=True)
+    """Sessions stay with a backend whose weight is 0, and the backend must stay in the rule. No patch ends them."""
     is_for_all: bool = dataclasses.field(default=False, kw_only=True)
     """A client needs no header, cookie, query parameter or identity to reach it. See ``routing.audience``."""
 
@@ -214,6 +216,8 @@ class Route:
     """The route objects to which it passes requests for its hosts."""
     applied_fields: frozenset[str] = frozenset()
     """JSON Pointers of the traffic fields that still have the value of a server-side apply."""
+    splits_by_actions: bool = dataclasses.field(default=False, kw_only=True)
+    """An Ingress that has the weights of both versions itself, in the actions of an AWS load balancer."""
     is_alternative: bool = dataclasses.field(default=False, kw_only=True)
     """It has only the canary's backends, and another object has those of stable. A canary Ingress is one."""
     _rules_by_service: Mapping[Service, tuple[int, ...]] = dataclasses.field(init=False, repr=False, compare=False)
@@ -221,6 +225,11 @@ class Route:
     @property
     def last_without_own_fields(self) -> Route | None:
         return self.before_own_write if self.has_own_fields else self
+
+    @property
+    def splits_by_alternative(self) -> bool:
+        """Whether a release needs a main object and an alternative, which has the weight. True for both of them."""
+        return self.ref.kind == "Ingress" and not self.splits_by_actions
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "_rules_by_service", index_rules(self.rules))
@@ -418,6 +427,8 @@ class RouteStatus:
     """Why ``daemon.traffic.ownership`` refuses ``zero``. Empty if it is allowed, ``None`` if it is not checked yet."""
     needs_endpoints: bool = False
     """See ``Route.needs_endpoints``."""
+    session_paths: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
+    """Paths whose sessions stay with the canary at 0%. See ``Rule.keeps_sessions``."""
 
     @property
     def weight(self) -> float:
@@ -441,8 +452,16 @@ class RouteStatus:
 
 def describe_needed_pods(routes: Iterable[RouteStatus]) -> str:
     """Why a canary at 0% must keep its pods. Empty if they can be removed."""
-    names = ", ".join(str(route.ref) for route in routes if route.needs_endpoints and route.has_consent and route.paths)
-    return names and f"{names} names the canary, and can fail all requests if the canary has no pods"
+    own = [route for route in routes if route.has_consent]
+    if names := ", ".join(str(route.ref) for route in own if route.needs_endpoints and route.paths):
+        return f"{names} names the canary, and can fail all requests if the canary has no pods"
+    sticky = describe_session_paths(own)
+    return sticky and f"{sticky} keeps sessions with the canary, whose requests fail if it has no pods"
+
+
+def describe_session_paths(routes: Iterable[RouteStatus]) -> str:
+    """Which paths keep sessions with a canary at 0%. Empty if there are none."""
+    return ", ".join(name_rule(route.ref, path) for route in routes for path in route.session_paths)
 
 
 def describe_shared_paths(routes: Iterable[RouteStatus]) -> str:

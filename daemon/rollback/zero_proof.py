@@ -17,7 +17,7 @@ from daemon.cluster.store import Store
 from daemon.model import protocols
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, has_no_pods
-from daemon.model.route import Route, RouteStatus, describe_shared_paths
+from daemon.model.route import Route, RouteStatus, describe_session_paths, describe_shared_paths
 from daemon.model.snapshot_parts import ZeroFacts, ZeroProof
 from daemon.rollback.live_reader import LiveReader
 from daemon.rollback.policy.active_rollback import ProofBlocked, Raised
@@ -217,6 +217,11 @@ class ZeroProver:
             unread = self._store.unread_paths(canary)
             state.apply(ProofBlocked(f"Pullback cannot read the routes of {unread}, and the canary still has pods"))
             return
+        sticky = describe_session_paths(self._snapshots.route_statuses(canary))
+        if has_pods and not traffic.has_stopped and sticky:
+            remedy = "until its pods are gone" if canary.has_controller else "until you remove it from that rule"
+            state.apply(ProofBlocked(f"{sticky} keeps sessions with the canary at weight 0, {remedy}"))
+            return
         # If the requests have stopped, the proxies have applied the routes, whatever the gateway reports.
         unapplied = "" if traffic.has_stopped or not has_pods else pending or await self._describe_propagation(seconds)
         state.apply(ProofBlocked("; ".join(filter(None, (pending or unapplied, traffic.problem)))))
@@ -231,6 +236,7 @@ class ZeroProver:
         statements += [_ONLY_ROUTES] if has_pods and not (traffic.has_stopped or traffic.is_measured) else []
         if not traffic.has_stopped:
             statements += self._describe_unknown_routes(canary)
+        statements += [f"{UNKNOWN_PREFIX} the sessions that {sticky} keeps with the canary"] if sticky else []
         if canary.referenced_pods:  # no route and no abort takes their requests, so waiting would prove nothing
             statements.append(f"{UNKNOWN_PREFIX} requests to the pods of Deployment {canary.workload}, which stay")
         state.apply(ZeroProof(self._clock.now(), tuple(statements)))
@@ -317,6 +323,8 @@ class ZeroProver:
 
     def _describe_pending_routes(self, canary: Canary) -> str:
         """Returns the routes whose status shows that the written version is not active yet."""
+        if canary.traffic is not None and canary.traffic.is_contradicted:
+            return f"{canary.controller} reports that the load balancer has another weight"
         reasons = ((route.ref, routes.pending_reason(route)) for route in self._store.own_routes(canary))
         return "; ".join(f"{ref}: {reason}" for ref, reason in reasons if reason)
 

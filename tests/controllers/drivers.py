@@ -6,12 +6,14 @@
 from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.server.authentication import webhook_password
 from tests.controllers.real_release import NAME
+from tests.support.builders import alb_ingresses as alb
 from tests.support.cluster.apiserver import free_port
 from tests.support.cluster.daemon_runner import WEBHOOK_SECRET
 from tests.support.traffic.traffic_observer import is_ready
 
 ROLLOUT, ROUTE = f"Rollout/{NAME}", f"VirtualService/{NAME}"
 STABLE, CANARY = f"{NAME}-stable", f"{NAME}-canary"
+ALB_INGRESSES = ["public", "internal"]
 ANALYSED_STEPS = [{"setWeight": 25}, {"analysis": {"templates": [{"templateName": "smoke"}]}}, {"setWeight": 75}]
 """Without a pause step. No analysis ends, because no Job runs."""
 
@@ -94,6 +96,15 @@ class Argo:
                 case "nginx":
                     await release.create("Ingress", NAME, ingress(STABLE))
                     routing["nginx"] = {"stableIngress": NAME}
+                case "alb" | "alb-ping-pong":
+                    path = alb.path(NAME, prefix="/*") | {"pathType": "ImplementationSpecific"}
+                    for name in ALB_INGRESSES:
+                        await release.create("Ingress", name, alb.spec(path, host=f"{name}.example"))
+                        # With managedRoutes, Argo Rollouts starts no pod while the Ingress has no annotation at all.
+                        annotations = {f"{alb.PREFIX}/target-type": "ip"}
+                        await release.patch(f"Ingress/{name}", metadata={"annotations": annotations})
+                    routing["alb"] = {"ingresses": ALB_INGRESSES, "rootService": NAME, "servicePort": 80}
+                    routing["alb"] |= self._strategy.get("trafficRouting", {}).get("alb", {})
                 case "traefik":
                     backends = [{"name": name, "port": 80} for name in (STABLE, CANARY)]
                     await release.create("TraefikService", NAME, {"weighted": {"services": backends}})
@@ -105,12 +116,13 @@ class Argo:
             await release.create("DestinationRule", NAME, {"host": NAME, "subsets": subsets})
             rule = {"name": NAME, "stableSubsetName": "stable", "canarySubsetName": "canary"}
             routing["istio"]["destinationRule"], services = rule, {}
-        elif self.router == "ping-pong":
+        elif self.router.endswith("ping-pong"):
             services = {"pingPong": {"pingService": STABLE, "pongService": CANARY}}
         canary = {"steps": [{"setWeight": self.weight}, {"pause": {}}]} | self._strategy
         if routing:
-            canary |= services | {"trafficRouting": routing | canary.get("trafficRouting", {})}
-            canary |= {} if "dynamicStableScale" in canary else {"abortScaleDownDelaySeconds": 5}
+            canary |= services | {"trafficRouting": canary.get("trafficRouting", {}) | routing}
+            if "dynamicStableScale" not in canary:
+                canary.setdefault("abortScaleDownDelaySeconds", 5)
         return {"canary": canary}
 
     async def deploy(self, release, version):
@@ -212,6 +224,8 @@ DRIVERS = {
     "argo-subsets": Argo("subsets"),
     "argo-ping-pong": Argo("ping-pong"),
     "argo-nginx": Argo("nginx"),
+    "argo-alb": Argo("alb"),
+    "argo-alb-ping-pong": Argo("alb-ping-pong"),
     "argo-traefik": Argo("traefik"),
     "argo-smi": Argo("smi"),
     "argo-two-routers": Argo("istio+smi"),

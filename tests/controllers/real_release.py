@@ -57,9 +57,11 @@ def now():
 
 @contextlib.contextmanager
 def process(folder, program, *flags):
+    # For an ALB, Argo Rollouts creates a client of AWS. It must not look for a metadata service.
+    environment = {"HOME": str(folder), "AWS_EC2_METADATA_DISABLED": "true"}
     with (
         (folder / f"{program.name}.log").open("wb") as log,
-        subprocess.Popen([program, *flags], stdout=log, stderr=log, cwd=folder, env={"HOME": str(folder)}) as started,
+        subprocess.Popen([program, *flags], stdout=log, stderr=log, cwd=folder, env=environment) as started,
     ):
         try:
             yield started

@@ -225,7 +225,7 @@ class Run:
 class PipelineRun(Run):
     """Pipelines of other shapes, with each kind of route."""
 
-    WATCHED = (*(route_shapes.Shape(kind).resource for kind in route_shapes.KINDS), ROLLBACKS, DEPLOYMENTS)
+    WATCHED = (*dict.fromkeys(route_shapes.Shape(kind).resource for kind in route_shapes.KINDS), ROLLBACKS, DEPLOYMENTS)
 
     def create_history(self, number, namespace):
         return PipelineHistory(self, namespace, route_shapes.KINDS[number % len(route_shapes.KINDS)])

@@ -27,7 +27,7 @@ from daemon.traffic.routing.kinds import ROUTE_KINDS
 from tests.support.builders import release_process
 from tests.support.builders.backends import canary_backends, parse, restore
 from tests.support.builders.rollouts import read_rollout
-from tests.support.builders.route_samples import SAMPLES
+from tests.support.builders.route_samples import DIALECTS, SAMPLES
 from tests.support.cluster.cli_runner import exit_code
 from tests.support.traffic import istio_evaluator
 
@@ -292,14 +292,14 @@ def routes_with_canaries() -> dict[str, tuple[Json, Route, CanaryBackends]]:
     return found
 
 
-@pytest.mark.parametrize("kind", ROUTE_KINDS)
-def test_each_kind_of_route_has_an_example_whose_canary_is_found(kind: str) -> None:
-    example = SAMPLES[kind].example
+@pytest.mark.parametrize(("dialect", "kind"), DIALECTS.items())
+def test_each_kind_of_route_has_an_example_whose_canary_is_found(dialect: str, kind: str) -> None:
+    example = SAMPLES[dialect].example
     found = {name: one for name, one in routes_with_canaries().items() if name.split()[0] == kind}
-    assert found.keys() == {f"{kind} {example.name}"}, (
-        f"expected one {kind} with a canary in a folder of config/: the Example of SAMPLES in route_samples.py"
+    assert found.keys() == {f"{kind} {SAMPLES[one].example.name}" for one in DIALECTS if DIALECTS[one] == kind}, (
+        f"expected one {dialect} with a canary in a folder of config/: the Example of SAMPLES in route_samples.py"
     )
-    [(_, route, told)] = found.values()
+    _, route, told = found[f"{kind} {example.name}"]
     assert set(map(str, told.canary)) == {example.canary}
     assert set(map(str, told.stable)) == {example.stable}
     workloads = discovery.named_workloads(route, route.ref.namespace, Grants())

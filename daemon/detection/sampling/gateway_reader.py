@@ -443,7 +443,7 @@ def name_envoy_rule(route: Route, rule: Rule) -> str:
 def find_counted_routes(store: Store, canary: Canary) -> tuple[Route, ...]:
     """The canary's own routes, and the main Ingress of a canary Ingress: Traefik names both versions after that."""
     routes = {route.ref: route for route in store.own_routes(canary)}
-    if any(ref.kind == "Ingress" for ref in routes):
+    if any(route.splits_by_alternative for route in routes.values()):
         routes |= {route.ref: route for route in store.ingresses(canary)}
     return tuple(routes.values())
 

@@ -24,8 +24,7 @@ class Coverage(NamedTuple):
 def find_coverage(routes: Sequence[Route], backends: CanaryBackends) -> Coverage:
     """``routes`` lead to one of the versions."""
     stable = {one.key for one in backends.stable}
-    # The weight of an Ingress is in a second object.
-    rules = (one.rules[index] for one in routes if one.ref.kind != "Ingress" for index in one.find_rules(stable))
+    rules = (one.rules[index] for one in routes if not one.splits_by_alternative for index in one.find_rules(stable))
     roles = ({role_of_entry(entry, backends) for entry in rule.backends} for rule in rules)
     return Coverage(
         has_stable_rule=any(Role.STABLE in one and Role.CANARY not in one for one in roles),

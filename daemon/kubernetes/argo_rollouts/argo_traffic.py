@@ -19,7 +19,7 @@ _GATEWAY_FIELDS = {"httpRoute": "HTTPRoute", "grpcRoute": "GRPCRoute", "tcpRoute
 
 
 def read_provider(strategy: Json) -> str:
-    """Flagger's name for the first supported router or plugin. Without one, a description for messages."""
+    """The provider of the first supported router or plugin. Without one, a description for messages."""
     routers = _read_routers(strategy)
     for router in routers:
         for kind in ROUTE_KINDS.values():
@@ -42,6 +42,8 @@ def read_canary_traffic(namespace: str, strategy: Json, status: Json, pod_share:
     return ReportedTraffic(
         weight=round(100 * weight / maximum, 4) if weights else pod_share,
         is_applied=bool(weights) and weights.get("verified") is not False and not experiments,
+        is_contradicted=weights.get("verified") is False,
+        progress_threshold=tuple(mapping(strategy.get("replicaProgressThreshold")).items()),
         routes=tuple(ref for refs in routes.values() for ref in refs),
         unread=(*unread, *(["the Services of an experiment"] if experiments else [])),
         experiments=experiments,
@@ -126,6 +128,9 @@ def _read_routes(namespace: str, router: str, options: Json) -> Iterator[RouteRe
         for entry in sequence(options.get("virtualServices")) or [options.get("virtualService")]:
             name, *rest = text(mapping(entry).get("name")).split(".")
             yield RouteRef("VirtualService", rest[0] if rest else namespace, name)
+    elif router == "alb":
+        names = sequence(options.get("ingresses")) or [options.get("ingress")]
+        yield from (RouteRef("Ingress", namespace, text(name)) for name in names)
     elif router == _GATEWAY_PLUGIN:
         for field, kind in _GATEWAY_FIELDS.items():
             names = [text(mapping(one).get("name")) for one in sequence(options.get(f"{field}s"))]

@@ -7,7 +7,7 @@ from typing import Any
 
 from daemon.kubernetes.adapters import ADAPTERS
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.gitops.objects import find_field_owner
+from daemon.kubernetes.gitops.objects import find_field_owner, is_weight
 from daemon.model import field_owner
 from daemon.model.canary import Canary
 from daemon.model.field_owner import FieldOwner
@@ -25,7 +25,7 @@ def find_weight_fields(route: Route, canary: Canary) -> tuple[str, ...]:
     """JSON Pointers of the weights that split requests between the stable version and the canary."""
     patches = (routes.plan_weight(route, canary.backends, weight) for weight in (0, 50))
     paths = (one.path for patch in patches if patch is not None for one in patch.operations if one.op != "test")
-    return tuple(dict.fromkeys(path for path in paths if path.endswith("weight")))
+    return tuple(dict.fromkeys(filter(is_weight, paths)))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ from daemon.model.resources import CONFIG_MAPS, Resource
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
 from daemon.traffic.routing import kind
+from daemon.traffic.routing.kinds.ingress import alb
 from daemon.util import errors
 from daemon.util.parsing import formats, json_reader
 from daemon.util.parsing.lenient import mapping, sequence, string_map, text
@@ -68,10 +69,15 @@ async def find_field_owner(
                 ignore_rules.skips_unchanged_objects(owner.kind, spec)
                 and ignore_rules.is_ignored(owner.kind, spec, document, pointer)
             )
-            values = helm_values.find_weights(spec) if pointer.endswith("weight") else ()
+            values = helm_values.find_weights(spec) if is_weight(pointer) else ()
             definer = _find_definer(state, found)
             return FieldOwner(owner, target, pointer, undo, "", definer, is_left_alone, values, state.synced_at)
     return None
+
+
+def is_weight(pointer: str) -> bool:
+    """Whether this field of a route object is a weight, or a text with weights."""
+    return pointer.endswith("weight") or alb.is_action(split_pointer(pointer)[-1])
 
 
 def _find_definer(state: GitOpsState, document: Mapping[str, Any]) -> str:
@@ -108,9 +114,10 @@ def _is_in_git(owner: GitOpsOwner, document: Mapping[str, Any], pointer: str) ->
     is_server_side = any(one.get("operation") == "Apply" for one in entries)
     if pointer == "/spec/selector":
         return is_server_side  # it replaces the selector of a Service, while a client-side apply keeps added labels
-    if not pointer.startswith(_OPTIONAL_FIELDS):
-        return True
     annotations = string_map(mapping(document.get("metadata")).get("annotations"))
+    # Argo Rollouts adds its action to an Ingress whose manifest has none.
+    if not (pointer.startswith(_OPTIONAL_FIELDS) or alb.is_written_by_argo(annotations, path[-1])):
+        return True
     if owner.kind is FollowUpKind.APPLICATION and not is_server_side and _LAST_APPLIED in annotations:
         # After a client-side apply, the field manager also owns the defaults of the API server.
         return _contains(_decode(annotations[_LAST_APPLIED]), path)

@@ -18,7 +18,7 @@ from daemon.model.route import PatchOperation, Route, RouteRef
 from daemon.model.version import RESTARTED_AT
 from daemon.traffic.ownership import Actor
 from daemon.traffic.routing.kind import HANDED_OVER, LAST_APPLIED
-from daemon.traffic.routing.kinds.nginx_ingress import SESSIONS
+from daemon.traffic.routing.kinds.ingress.nginx import SESSIONS
 from daemon.util import errors
 from daemon.util.concurrency import conflicts
 from daemon.util.parsing.lenient import at, mapping, sequence, text

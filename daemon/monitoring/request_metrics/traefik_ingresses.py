@@ -38,7 +38,7 @@ def name_backends(routes: Iterable[Route]) -> dict[str, Service]:
     main_paths: list[_Path] = []
     canary_paths: list[_Path] = []
     for route in routes:
-        if route.ref.kind == "Ingress":
+        if route.splits_by_alternative:
             is_canary = any(rule.group for rule in route.rules)
             (canary_paths if is_canary else main_paths).extend(_list_paths(route))
     by_match = {path.match: path.service for path in canary_paths}

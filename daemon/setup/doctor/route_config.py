@@ -314,7 +314,7 @@ def examine_canaries(store: DocumentStore) -> Iterator[Finding]:
 def _examine_provider(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
     controller = controller_of(canary)
     # Before the first release, and in files, the route objects that the controller creates can be missing.
-    is_supported = canary.provider in {"", *FLAGGER_PROVIDERS} and not (canary.traffic and canary.traffic.unread)
+    is_supported = not canary.traffic.unread if canary.traffic else canary.provider in {"", *FLAGGER_PROVIDERS}
     can_be_missing = is_supported and bool(canary.services) and not (store.is_complete and canary.revision)
     if not can_be_missing and (unread := store.store.unread_paths(canary)):
         yield warn(

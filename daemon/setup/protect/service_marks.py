@@ -13,7 +13,7 @@ from daemon.model.resources import SERVICES, Resource
 from daemon.model.service import ServiceSpec
 from daemon.setup.protect.changes import Change
 from daemon.traffic.ownership import USER
-from daemon.traffic.routing.kinds.nginx_ingress import INGRESSES
+from daemon.traffic.routing.kinds.ingress.paths import INGRESSES
 
 
 def plan(client: KubernetesClient, store: Store, canary: Canary) -> list[Change]:

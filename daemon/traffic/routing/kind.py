@@ -50,11 +50,15 @@ the manager's next apply removes it from the entry."""
 # -- fields that all route objects have
 
 
-def read_metadata(kind: str, document: Mapping[str, Any], *, managed_field: str = "f:spec") -> dict[str, Any]:
+def read_metadata(
+    kind: str, document: Mapping[str, Any], *, managed_field: str = "f:spec", managed_annotations: Iterable[str] = ()
+) -> dict[str, Any]:
     """Fields of ``Route`` that do not depend on the kind. Missing or unreadable fields are empty.
 
-    ``managed_field`` is the field whose managers count as writers, for example ``f:metadata/f:annotations``.
+    ``managed_field`` is the field whose managers count as writers, for example ``f:metadata/f:annotations``. So do
+    the managers of the annotations with the names ``managed_annotations``.
     """
+    paths = [managed_field.split("/"), *(["f:metadata", "f:annotations", f"f:{key}"] for key in managed_annotations)]
     metadata = mapping(document.get("metadata"))
     generation = metadata.get("generation")
     return {
@@ -66,8 +70,8 @@ def read_metadata(kind: str, document: Mapping[str, Any], *, managed_field: str 
         "has_own_fields": _has_own_fields(metadata.get("managedFields")),
         "appliers": _read_appliers(metadata.get("managedFields")),
         "is_patched_by_helm": _is_patched_by_helm(metadata.get("managedFields")),
-        "writers": _writers(metadata.get("managedFields"), managed_field),
-        "applied_fields": _applied_fields(metadata.get("managedFields"), managed_field),
+        "writers": _writers(metadata.get("managedFields"), paths),
+        "applied_fields": _applied_fields(metadata.get("managedFields"), {path[0] for path in paths}),
         "uid": text(metadata.get("uid")),
         "created": text(metadata.get("creationTimestamp")),
         "labels": string_map(metadata.get("labels")),
@@ -109,23 +113,23 @@ def _is_patched_by_helm(managed: object) -> bool:
     return "Update" in operations and "Apply" not in operations
 
 
-def _writers(managed: object, field: str) -> tuple[str, ...]:
-    """The managers of ``field``, latest first. One manager can have several entries."""
-    entries = [one for one in map(mapping, sequence(managed)) if _owns(mapping(one.get("fieldsV1")), field)]
+def _writers(managed: object, paths: Sequence[Sequence[str]]) -> tuple[str, ...]:
+    """The managers of these fields, latest first. One manager can have several entries."""
+    entries = [one for one in map(mapping, sequence(managed)) if any(_owns(one, path) for path in paths)]
     # The times are whole seconds. Within one, the client that has created the object is the earliest.
     entries.sort(key=lambda entry: (text(entry.get("time")), not _has_created(entry)), reverse=True)
     names = (text(entry.get("manager")) for entry in entries)
     return tuple(dict.fromkeys(name for name in names if name))
 
 
-def _applied_fields(managed: object, field: str) -> frozenset[str]:
+def _applied_fields(managed: object, roots: Iterable[str]) -> frozenset[str]:
     """Every kind has its weights within three levels, as in ``/spec/weighted/services``."""
     entries = map(mapping, sequence(managed))
     applies = (mapping(entry.get("fieldsV1")) for entry in entries if entry.get("operation") == "Apply")
-    root, paths = field.partition("/")[0], list[tuple[str, ...]]()
-    for fields in (fields for fields in applies if HANDED_OVER not in fields):
+    paths: list[tuple[str, ...]] = []
+    for fields, root in itertools.product((fields for fields in applies if HANDED_OVER not in fields), roots):
         for name, children in mapping(fields.get(root)).items():
-            paths += [(root, name, child) for child in mapping(children)] or [(root, name)]
+            paths += [(root, name, child) for child in mapping(children)] if mapping(children) else [(root, name)]
     return frozenset("".join(map(_to_pointer_part, path)) for path in paths)
 
 
@@ -137,8 +141,9 @@ def _has_created(entry: Mapping[str, Any]) -> bool:
     return "." in mapping(mapping(entry.get("fieldsV1")).get("f:spec"))
 
 
-def _owns(fields: Mapping[str, Any], path: str) -> bool:
-    for part in path.split("/"):
+def _owns(entry: Mapping[str, Any], path: Iterable[str]) -> bool:
+    fields = mapping(entry.get("fieldsV1"))
+    for part in path:
         if part not in fields:
             return False
         fields = mapping(fields[part])
@@ -180,7 +185,8 @@ class RouteKind(Protocol):
     @property
     def argo_routers(self) -> Mapping[str, str]:
         """The routers and plugins in ``trafficRouting`` with which Argo Rollouts writes objects of this kind. The value
-        is the equivalent one of ``flagger_providers``: ``{"argoproj-labs/gatewayAPI": "gatewayapi:v1"}``."""
+        is the equivalent one of ``flagger_providers``: ``{"argoproj-labs/gatewayAPI": "gatewayapi:v1"}``. A router that
+        Flagger lacks keeps its name."""
         ...
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:

@@ -71,6 +71,12 @@ def shared_paths(route: Route, backends: CanaryBackends) -> tuple[str, ...]:
     return tuple(found)
 
 
+def session_paths(route: Route, backends: CanaryBackends) -> tuple[str, ...]:
+    """The paths whose sessions stay with the canary at any weight."""
+    rules = map(route.rules.__getitem__, route.find_rules(backends.services))
+    return tuple(rule.path for rule in rules if rule.keeps_sessions and Role.CANARY in _roles(rule, backends))
+
+
 def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> RoutePlan:
     """Gives the canary ``percent`` of every rule in which canary and stable share requests by weight.
 

@@ -34,9 +34,15 @@ def build_patch(route: Route, plan: RoutePlan) -> RoutePatch | None:
 def inspect(route: Route, backends: CanaryBackends) -> RouteStatus:
     """The paths to the canary through this object, and the patch that closes them."""
     paths, plan = planner.plan_zero(route, backends)
-    zero = build_patch(route, plan)
-    shared = planner.shared_paths(route, backends)
-    return RouteStatus(route.ref, paths, zero, route.writers, shared, needs_endpoints=route.needs_endpoints)
+    return RouteStatus(
+        ref=route.ref,
+        paths=paths,
+        zero=build_patch(route, plan),
+        writers=route.writers,
+        shared_paths=planner.shared_paths(route, backends),
+        needs_endpoints=route.needs_endpoints,
+        session_paths=planner.session_paths(route, backends),
+    )
 
 
 def skip(route: Route) -> RouteStatus:

@@ -10,6 +10,7 @@ from typing import Any
 
 from daemon.model.route import CanaryBackends
 from daemon.traffic.routing.kinds import ROUTE_KINDS
+from tests.support.builders import alb_ingresses as alb
 from tests.support.builders.backends import canary_backends
 
 Json = dict[str, Any]
@@ -44,12 +45,17 @@ class Sample:
 
 
 class Samples(dict[str, Sample]):
-    """Samples by kind."""
+    """Samples by dialect. The first dialect of a kind has the name of that kind."""
 
     def __missing__(self, kind: str) -> Sample:
         raise AssertionError(
             f"{kind} has no test data: add a Sample to SAMPLES in tests/support/builders/route_samples.py"
         )
+
+
+ALB = "ALB"
+DIALECTS = {kind: kind for kind in ROUTE_KINDS} | {ALB: "Ingress"}
+"""The Kubernetes kind of each dialect."""
 
 
 def collection(kind: str) -> str:
@@ -136,6 +142,17 @@ def _ingress(namespace: str) -> Json:
     return _object("networking.k8s.io/v1", "Ingress", namespace, f"{NAME}-canary", spec, **annotations_of_nginx)
 
 
+def _alb_split(weight, canary="canary"):
+    groups = alb.group(f"{NAME}-primary", 100 - weight), alb.group(f"{NAME}-{canary}", weight)
+    return alb.action(NAME, *groups)
+
+
+def _alb_ingress(namespace):
+    annotations = _alb_split(10) | alb.action("testers", alb.group(f"{NAME}-canary")) | alb.by_header("testers")
+    spec = alb.spec(alb.path("testers"), alb.path(NAME), host=HOST)
+    return _object("networking.k8s.io/v1", "Ingress", namespace, NAME, spec, **annotations)
+
+
 def _with_other_backend(rules: list[Json]) -> list[Json]:
     """Replace the canary in the second rule by another Service."""
     another = {"name": "another", "port": 1, "weight": 10}
@@ -198,5 +215,11 @@ SAMPLES = Samples({
         {"metadata": {"annotations": {"nginx.ingress.kubernetes.io/canary": "false"}}},
         {"metadata": {"annotations": {"nginx.ingress.kubernetes.io/canary-weight": "40"}}},
         Example("search-canary", "search-canary", "search-stable", "search-canary", "search-stable"),
+    ),
+    ALB: Sample(
+        _alb_ingress,
+        {"metadata": {"annotations": _alb_split(10, "another")}},
+        {"metadata": {"annotations": _alb_split(40)}},
+        Example("tickets", "tickets-canary", "tickets-stable"),
     ),
 })  # fmt: skip

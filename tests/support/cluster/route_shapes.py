@@ -6,6 +6,9 @@ A route has up to three rules: one for testers who send a header, `/api`, and `/
 import dataclasses
 import json
 
+from tests.support.builders import alb_ingresses as alb
+from tests.support.traffic import alb_evaluator
+
 STABLE, CANARY, HOST = "cart-stable", "cart-canary", "cart.example.com"
 TESTERS, API, REST = "testers", "/api", "/"
 NGINX = "nginx.ingress.kubernetes.io/canary"
@@ -17,6 +20,7 @@ _API_VERSIONS = {
     "TraefikService": ("traefik.io/v1alpha1", "traefikservices"),
     "HTTPProxy": ("projectcontour.io/v1", "httpproxies"),
     "Ingress": ("networking.k8s.io/v1", "ingresses"),
+    "ALB": ("networking.k8s.io/v1", "ingresses"),
 }
 KINDS = tuple(_API_VERSIONS)
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
@@ -66,6 +70,8 @@ class Shape:
         backends = {rule: self._divide(weights[rule], is_alone=rule == TESTERS) for rule in self.rules}
         annotations = {"pullback.dev/canary": CANARY, "pullback.dev/stable": STABLE} if self.is_annotated else {}
         metadata = {"name": self.name, "labels": {"app": "cart"}, "annotations": annotations}
+        if self.kind == "ALB":
+            return _alb_ingress(metadata, backends)
         spec = _SPECS[self.kind](backends)
         return {"apiVersion": _API_VERSIONS[self.kind][0], "kind": self.kind, "metadata": metadata, "spec": spec}
 
@@ -84,6 +90,8 @@ class Shape:
                 TESTERS: 100 * (f"{NGINX}-by-header" in annotations),
                 REST: int(annotations.get(f"{NGINX}-weight", 0)),
             }
+        if self.kind == "ALB":
+            return {rule: round(100 * _ask_alb(document, rule)[CANARY]) for rule in self.rules}
         spec = document["spec"]
         rules = spec.get("http") or spec.get("rules") or spec.get("routes") or [spec["weighted"]]
         lists = (rule.get("route") or rule.get("backendRefs") or rule["services"] for rule in rules)
@@ -175,6 +183,22 @@ def _http_proxy(backends):
     matches = {TESTERS: {"header": {"name": "x-test", "exact": "1"}}, API: {"prefix": API}, REST: {"prefix": REST}}
     rules = [{"conditions": [matches[rule]], "services": entries} for rule, entries in backends.items()]
     return {"virtualhost": {"fqdn": HOST}, "routes": rules}
+
+
+def _alb_ingress(metadata, backends):
+    names = {TESTERS: "testers", API: "api", REST: "rest"}
+    annotations = metadata["annotations"] | alb.by_header(names[TESTERS], "x-test")
+    for rule, entries in backends.items():
+        annotations |= alb.action(names[rule], *(alb.group(one["name"], one.get("weight")) for one in entries))
+    paths = (alb.path(names[rule], prefix=REST if rule == TESTERS else rule) for rule in backends)
+    document = alb.ingress(metadata["name"], annotations, *paths, host=HOST)
+    return document | {"metadata": metadata | {"annotations": annotations}}
+
+
+def _ask_alb(document, rule):
+    if rule == TESTERS:
+        return alb_evaluator.answer(document, HOST, REST, {"x-test": "1"})
+    return alb_evaluator.answer(document, HOST, rule)
 
 
 _BY_HEADER = {TESTERS: {"headers": [{"name": "x-test", "value": "1"}]}}

@@ -5,6 +5,8 @@ All functions take the objects of one namespace, each with its ``kind``. A versi
 
 from collections import Counter
 
+from tests.support.traffic import alb_evaluator
+
 NO_PODS = "no pods"
 _RESOURCES = {
     "Service": ("", "services"),
@@ -146,6 +148,10 @@ def _rules(route, objects):
                 yield [(one["name"], None, one.get("weight", 0)) for one in rule["services"]]
         case "TrafficSplit":
             yield [(one["service"], None, int(one.get("weight", 0))) for one in spec["backends"]]
+        case "Ingress" if spec.get("ingressClassName") == "alb":
+            # Until Argo Rollouts has written its action, a path has no target groups and serves nobody.
+            for groups in filter(None, alb_evaluator.list_target_groups(route)):
+                yield [(service, None, weight) for service, weight in groups]
         case "Ingress" if _canary_weight(route) is None:
             host = spec["rules"][0].get("host")
             same_host = [one for one in _of_kind(objects, "Ingress") if one["spec"]["rules"][0].get("host") == host]

@@ -38,7 +38,7 @@ async def find_parents(client: KubernetesClient, route: Route) -> list[Parent]:
     match route.ref.kind:
         case "TraefikService" | "IngressRoute":
             return [_select_traefik("kubernetescrd", route)]
-        case "Ingress":
+        case "Ingress" if route.splits_by_alternative:  # an AWS load balancer has no pods
             return await _follow_ingress(client, route)
         case "VirtualService":
             return [one async for one in _follow_virtual_service(client, route)]

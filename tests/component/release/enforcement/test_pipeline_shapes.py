@@ -14,7 +14,7 @@ from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK
 __all__ = ["verdicts"]
 TOOLS = ("kubectl", "helm")
 EACH_KIND = [Shape(kind, tool=TOOLS[number % 2]) for number, kind in enumerate(KINDS)]
-EACH_TOOL = [Shape(kind, tool=tool) for kind in ("VirtualService", "Ingress") for tool in TOOLS]
+EACH_TOOL = [Shape(kind, tool=tool) for kind in ("ALB", "VirtualService", "Ingress") for tool in TOOLS]
 
 
 def only_testers(shape):
@@ -82,7 +82,7 @@ def test_only_a_preview_host_returns(tmp_path, host, service):
     team_pipeline.run(scenario, tmp_path, Shape("VirtualService"))
 
 
-@pytest.mark.parametrize("shape", [*EACH_TOOL[:3], Shape("HTTPRoute"), Shape("GRPCRoute", tool="helm")], ids=str)
+@pytest.mark.parametrize("shape", [*EACH_TOOL[:-1], Shape("HTTPRoute"), Shape("GRPCRoute", tool="helm")], ids=str)
 def test_nothing_returns_over_a_route_that_its_owner_has_applied_since(tmp_path, shape):
     async def scenario(team):
         await team.apply(100)

@@ -17,7 +17,7 @@ from daemon.traffic.routing.kinds.istio import VIRTUAL_SERVICES_V1
 from daemon.util import errors
 from tests.support.builders import objects as builders
 from tests.support.builders.backends import RouteWriter, parse
-from tests.support.builders.route_samples import NAME, SAMPLES, Json, Sample, backends, collection
+from tests.support.builders.route_samples import ALB, DIALECTS, NAME, SAMPLES, Json, Sample, backends, collection
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.canary_setup import ROUTES, CanarySetup
 
@@ -72,13 +72,13 @@ class RouteObject:
         return await self.write(view.zero)
 
 
-@pytest.fixture(params=sorted(ROUTE_KINDS))
+@pytest.fixture(params=sorted(DIALECTS))
 async def route_object(
     request: pytest.FixtureRequest, cluster: Cluster, namespace: str, http: aiohttp.ClientSession
 ) -> AsyncIterator[RouteObject]:
     async with await KubernetesClient.connect(kubeconfig=cluster.kubeconfig, context=None, timeout=5.0) as client:
         yield RouteObject(
-            request.param, SAMPLES[request.param], namespace, http, RouteWriter(client), backends(namespace)
+            DIALECTS[request.param], SAMPLES[request.param], namespace, http, RouteWriter(client), backends(namespace)
         )  # fmt: skip
 
 
@@ -167,6 +167,11 @@ async def test_a_patch_applies_also_if_the_weights_have_changed(route_object: Ro
     _, view = await route_object.inspect(ref)
     assert view.zero is not None
     await route_object.merge(ref, route_object.sample.raised)
+    if route_object.sample is SAMPLES[ALB]:
+        # One text has the weights and the backends, so a patch cannot test the backends alone.
+        with pytest.raises(errors.Conflict):
+            await route_object.write(view.zero)
+        _, view = await route_object.inspect(ref)
     await route_object.write(view.zero)
     assert (await route_object.inspect(ref))[1].weight == 0
 

@@ -247,3 +247,16 @@ def test_doctor_finds_a_weight_that_the_config_map_in_a_file_ignores(tmp_path):
     (tmp_path / "all.yaml").write_text(yaml.safe_dump_all(documents))
     report = engine.examine_files([tmp_path], examination.build_context(Settings()))
     assert "gitops/ignored-weight" in [one.id for one in report.findings]
+
+
+@pytest.mark.parametrize(("is_in_git", "expected"), [(True, Undo.BY_ITSELF), (False, None)])
+async def test_the_action_that_argo_rollouts_adds_to_an_ingress_need_not_be_in_git(is_in_git, expected):
+    application, document = recorded("rolled-back")
+    key = "alb.ingress.kubernetes.io/actions.root"
+    manifest = {"metadata": {"annotations": {key: "{}"} if is_in_git else {}}}
+    document["metadata"]["annotations"] |= {
+        key: "{}",
+        "rollouts.argoproj.io/managed-alb-annotations": json.dumps({"cart": [key]}),
+        "kubectl.kubernetes.io/last-applied-configuration": json.dumps(manifest),
+    }
+    assert await undo(application, document, f"/metadata/annotations/{key.replace('/', '~1')}") is expected

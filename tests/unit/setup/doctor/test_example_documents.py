@@ -4,7 +4,7 @@ import pytest
 
 from daemon.setup.doctor.examination import FindingSeverity
 from tests.support.builders.examination import CHECKOUT, DATA, examine_files, find_one, problem_ids
-from tests.support.builders.route_samples import SAMPLES
+from tests.support.builders.route_samples import DIALECTS, SAMPLES
 
 DEFECTS = [
     ("another service answers the rollback webhook", "hooks/other-rollback-hook", "canary-hooks.yaml:10"),
@@ -60,7 +60,7 @@ def test_the_shipped_canaries_without_flagger_are_found() -> None:
     report = examine_files(*(path for path in paths if path.parent.name not in others))
     assert problem_ids(report.findings) == []
     found = {one.where.split(" ", 1)[1]: one.observed for one in report.findings if one.id == "canary/found"}
-    examples = {f"{kind} shop/{sample.example.name}" for kind, sample in SAMPLES.items()}
+    examples = {f"{kind} shop/{SAMPLES[dialect].example.name}" for dialect, kind in DIALECTS.items()}
     assert found.keys() == examples | {"Rollout shop/orders"}
     assert found["VirtualService shop/checkout"].endswith(", weights by the stage driver")
 

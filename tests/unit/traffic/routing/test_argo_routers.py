@@ -4,7 +4,7 @@ import dataclasses
 
 import pytest
 
-from daemon.traffic.routing.kinds import ROUTE_KINDS
+from daemon.traffic.routing.kinds import ROUTE_KINDS, index_kinds
 from daemon.traffic.routing.kinds.gateway_api import HTTP_ROUTES
 from tests.support.builders.rollouts import read_rollout
 
@@ -33,4 +33,10 @@ def test_a_new_route_kind_adds_its_plugin(monkeypatch: pytest.MonkeyPatch) -> No
 @pytest.mark.parametrize("name", ROUTE_KINDS)
 def test_every_router_has_a_provider_of_its_kind(name: str) -> None:
     kind = ROUTE_KINDS[name]
-    assert set(kind.argo_routers.values()) <= kind.flagger_providers, "map each router to one of flagger_providers"
+    renamed = {provider for router, provider in kind.argo_routers.items() if provider != router}
+    assert renamed <= kind.flagger_providers, "map each router to one of flagger_providers, or to its own name"
+
+
+def test_two_entries_for_one_kubernetes_kind_are_refused():
+    with pytest.raises(ValueError, match="two route kinds read HTTPRoute"):
+        index_kinds(HTTP_ROUTES, dataclasses.replace(HTTP_ROUTES))

@@ -14,7 +14,7 @@ NAMESPACE = "shop"
 @pytest.mark.parametrize("kind", sorted(SAMPLES))
 def test_a_patch_with_tests_fits_only_the_object_that_was_read(kind: str) -> None:
     document: dict[str, Any] = SAMPLES[kind].document(NAMESPACE)
-    route = routes.parse(kind, document, "cluster.local")
+    route = routes.parse(document["kind"], document, "cluster.local")
     zero = routes.inspect(route, backends(NAMESPACE)).zero
     assert zero is not None
     patch = routes.add_tests(route, zero)

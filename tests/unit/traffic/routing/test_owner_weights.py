@@ -5,7 +5,6 @@ import random
 import pytest
 
 from daemon.traffic.routing import owner_weights, planner, routes
-from daemon.traffic.routing.kinds import ROUTE_KINDS
 from tests.support.builders import route_samples, samples
 
 BACKENDS = route_samples.backends("shop")
@@ -36,9 +35,9 @@ def read_percents(route):
     return [split.percent(split.weights) for split in planner.find_splits(route, BACKENDS)]
 
 
-@pytest.mark.parametrize("kind", ROUTE_KINDS)
-def test_the_end_of_a_limit_restores_each_kind(kind):
-    owned = routes.parse(kind, route_samples.SAMPLES[kind].document("shop"), "cluster.local")
+@pytest.mark.parametrize(("dialect", "kind"), route_samples.DIALECTS.items())
+def test_the_end_of_a_limit_restores_each_kind(dialect, kind):
+    owned = routes.parse(kind, route_samples.SAMPLES[dialect].document("shop"), "cluster.local")
     lowered, copies = limit(owned, (), 0)
     restored, copies = limit(lowered, copies, 100)
     assert (max(read_percents(lowered)), max(read_percents(restored))) == (0, 10)

@@ -8,7 +8,7 @@ import pytest
 
 from daemon.model.route import Backend
 from daemon.traffic.routing import routes
-from daemon.traffic.routing.kinds.nginx_ingress import find_main_backends
+from daemon.traffic.routing.kinds.ingress.nginx import find_main_backends
 from tests.support.cluster.route_shapes import CANARY, NGINX, STABLE, ingress
 
 

@@ -11,6 +11,7 @@ from daemon.model.route import Backend, CanaryBackends, Route
 from daemon.traffic.routing import routes
 from daemon.traffic.routing.kind import MAX_BACKENDS, TOO_LARGE
 from daemon.traffic.routing.kinds import ROUTE_KINDS
+from tests.support.builders import alb_ingresses as alb
 from tests.support.builders import ingresses
 from tests.support.builders.backends import parse
 
@@ -61,6 +62,13 @@ def ordinary_ingress(names: list[str]) -> Document:
     return ingresses.ingress("web", ingresses.rule("", *((f"/{place}", name) for place, name in enumerate(names))))
 
 
+def alb_ingress(names):
+    actions = {}
+    for place, name in enumerate(names):
+        actions |= alb.action(f"rule-{place}", alb.group(name))
+    return alb.ingress("web", actions, *(alb.path(f"rule-{place}") for place in range(len(names))))
+
+
 def _mixed(names: list[str]) -> list[str]:
     """Half of the names, each followed by a Service that is not part of the canary."""
     return [one for name in names[::2] for one in (name, name.replace("canary", "audit"))]
@@ -93,6 +101,7 @@ SHAPES: dict[str, Callable[[list[str]], Document]] = {
     "HTTPProxy, many rules": lambda names: with_spec("HTTPProxy", routes=[services([name]) for name in names]),
     "Ingress": ordinary_ingress,
     "canary Ingress": canary_ingress,
+    "ALB Ingress": alb_ingress,
 }
 """Large objects for the names of their backends. The name of a shape begins with the kind, or contains it."""
 every_shape = pytest.mark.parametrize("shape", SHAPES)

@@ -19,23 +19,26 @@ before ``/canary``.
 """
 
 import dataclasses
-import itertools
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar
 
-from daemon.model.resources import Resource
 from daemon.model.route import Backend, ClosedBy, Mirror, OriginalValue, Route, RoutePatch, Rule, WeightedBackend
 from daemon.model.weights import WeightSemantics
 from daemon.traffic.routing import route_plan
 from daemon.traffic.routing.backends import CANARY_ANNOTATION, resolve_host
 from daemon.traffic.routing.kind import MAX_BACKENDS, TOO_LARGE, PatchBuilder, host_fields, read_metadata, rule_fields
-from daemon.traffic.routing.ports import with_port
+from daemon.traffic.routing.kinds.ingress.paths import (
+    INGRESSES,
+    IngressPath,
+    PathPatcher,
+    list_hosts,
+    list_paths,
+    read_service,
+)
 from daemon.traffic.routing.route_plan import RoutePlan
-from daemon.util.parsing.lenient import mapping, sequence, string_map, text
-
-INGRESSES = Resource("networking.k8s.io", "v1", "ingresses", "Ingress")
+from daemon.util.parsing.lenient import mapping, string_map, text
 
 DEFAULT_PREFIX = "nginx.ingress.kubernetes.io"
 WEIGHT, TOTAL = "canary-weight", "canary-weight-total"
@@ -43,18 +46,15 @@ HEADER, COOKIE = "canary-by-header", "canary-by-cookie"
 SESSIONS, RELEASED_SESSIONS = "affinity-canary-behavior", "legacy"
 MIRROR = "mirror-target"
 _ANNOTATION = "annotation"
-_DEFAULT_BACKEND = "defaultBackend"
 _TRUE = frozenset({"1", "t", "T", "true", "TRUE", "True"})
 _INTEGER = re.compile(r"[+-]?[0-9]{1,18}", re.ASCII)
 _URL_HOST = re.compile(r"\s*\"?[A-Za-z][A-Za-z0-9+.-]*://([A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)*)")
 
 
-class Ingresses:
-    """The route kind ``Ingress``."""
+class NginxIngresses:
+    """The dialect of the route kind ``Ingress`` for ingress-nginx."""
 
-    kind: ClassVar[str] = "Ingress"
     display_name: ClassVar[str] = "ingress-nginx"
-    resources: ClassVar[tuple[Resource, ...]] = (INGRESSES,)
     flagger_providers: ClassVar[frozenset[str]] = frozenset({"nginx"})
     argo_routers: ClassVar[Mapping[str, str]] = {"nginx": "nginx"}
 
@@ -63,13 +63,13 @@ class Ingresses:
         canaries = list(_canary_annotations(annotations))
         # Items of a list from the API server have no apiVersion.
         common = read_metadata(
-            self.kind, {"apiVersion": INGRESSES.api_version, **document},
+            INGRESSES.kind, {"apiVersion": INGRESSES.api_version, **document},
             managed_field="f:metadata/f:annotations" if canaries else "f:spec",
         )  # fmt: skip
         # Pullback never removes a weight, so an absent one is the owner's way to write 0.
         common["applied_fields"] |= {_pointer(canary.key(WEIGHT)) for canary in canaries if not canary.text(WEIGHT)}
         namespace, spec = common["ref"].namespace, common["spec"]
-        paths = _paths(spec, namespace)
+        paths = list_paths(spec, namespace)
         ordinary_rules = _ordinary_rules(paths, annotations, namespace, cluster_domain)
         fields = rule_fields(_canary_rules(canaries, paths) if canaries else ordinary_rules)
         fields["size"] = max(fields["size"], len(paths))
@@ -79,18 +79,13 @@ class Ingresses:
             **common,
             **fields,
             cluster_domain=cluster_domain,
-            **host_fields(_hostnames(spec)),
+            **host_fields(list_hosts(spec)),
             local_backends=True,
             is_alternative=bool(canaries),
         )
 
     def patch(self, route: Route, plan: RoutePlan) -> RoutePatch | None:
         return _Patcher(route).patch(plan)
-
-    def pending_reason(self, route: Route) -> str:
-        """Always empty: the status of an Ingress has addresses and nothing about its configuration."""
-        del route
-        return ""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -146,66 +141,20 @@ def _integer(value: str) -> int | None:
     return int(value) if _INTEGER.fullmatch(value) else None
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class _Path:
-    """One path of an Ingress, or its default backend."""
-
-    section: str
-    index: int
-    path: str
-    pointer: str
-    native: Mapping[str, Any]
-    match: Mapping[str, Any]
-    backend: Backend
-
-
-def _paths(spec: Mapping[str, Any], namespace: str) -> list[_Path]:
-    """The paths up to the size limit, and one more if the object exceeds it."""
-    return list(itertools.islice(_all_paths(spec, namespace), MAX_BACKENDS + 1))
-
-
-def _all_paths(spec: Mapping[str, Any], namespace: str) -> Iterator[_Path]:
-    default = mapping(spec.get(_DEFAULT_BACKEND))
-    if service := _service(default):
-        backend = Backend(namespace, service)
-        yield _Path(_DEFAULT_BACKEND, 0, _DEFAULT_BACKEND, f"/spec/{_DEFAULT_BACKEND}", default, {}, backend)
-    index = 0
-    for place, rule in enumerate(sequence(spec.get("rules"))):
-        host = mapping(rule).get("host")
-        for number, path in enumerate(sequence(mapping(mapping(rule).get("http")).get("paths"))):
-            native = mapping(mapping(path).get("backend"))
-            index += 1
-            if service := _service(native):
-                stated = {"host": host, "path": path.get("path"), "pathType": path.get("pathType")}
-                yield _Path(
-                    section="rules",
-                    index=index,
-                    path=f"rules[{place}].http.paths[{number}]",
-                    pointer=f"/spec/rules/{place}/http/paths/{number}/backend",
-                    native=native,
-                    match={key: value for key, value in stated.items() if value is not None},
-                    backend=Backend(namespace, service),
-                )
-
-
 def find_main_backends(route: Route, canary: Collection[Backend], others: Iterable[Route]) -> set[Backend]:
     """Where the main Ingresses among ``others`` send the requests that this canary Ingress shares with ``canary``."""
     namespace = route.ref.namespace
-    shared = {_name_place(path) for path in _paths(route.spec, namespace) if path.backend in canary}
+    shared = {_name_place(path) for path in list_paths(route.spec, namespace) if path.backend in canary}
     mains = (other for other in others if not other.is_alternative)
-    return {path.backend for main in mains for path in _paths(main.spec, namespace) if _name_place(path) in shared}
+    return {path.backend for main in mains for path in list_paths(main.spec, namespace) if _name_place(path) in shared}
 
 
-def _name_place(path: _Path) -> tuple[str, str, bool]:
+def _name_place(path: IngressPath) -> tuple[str, str, bool]:
     """ingress-nginx also compares ``pathType``, and reads ``ImplementationSpecific`` as ``Prefix``."""
     return text(path.match.get("host")), text(path.match.get("path", "/")), path.match.get("pathType") == "Exact"
 
 
-def _service(backend: Mapping[str, Any]) -> str:
-    return text(mapping(backend.get("service")).get("name"))
-
-
-def _canary_rules(canaries: list[CanaryAnnotations], paths: Iterable[_Path]) -> Iterator[Rule]:
+def _canary_rules(canaries: list[CanaryAnnotations], paths: Iterable[IngressPath]) -> Iterator[Rule]:
     """For each Service and prefix, the rules that the annotations define. They close together.
 
     The requests that the weight does not give to the canary go to the main Ingress, which another object defines.
@@ -252,19 +201,9 @@ def _canary_rule(
 
 
 def _ordinary_rules(
-    paths: Iterable[_Path], annotations: Mapping[str, str], namespace: str, cluster_domain: str
+    paths: Iterable[IngressPath], annotations: Mapping[str, str], namespace: str, cluster_domain: str
 ) -> Iterator[Rule]:  # fmt: skip
-    for found in paths:
-        yield Rule(
-            section=found.section,
-            index=found.index,
-            path=found.path,
-            pointer=found.pointer,
-            backends=(WeightedBackend(found.backend, None, found.pointer, found.native),),
-            name=f"{found.match.get('host', '')}{found.match.get('path', '')}",
-            match=found.match or None,
-            is_for_all=True,
-        )
+    yield from map(IngressPath.to_rule, paths)
     for key, value in sorted(annotations.items()):
         if not key.endswith(f"/{MIRROR}"):
             continue
@@ -276,19 +215,11 @@ def _ordinary_rules(
         yield Rule(section=key, index=0, path=path, pointer=_pointer(key), mirrors=(mirror,))
 
 
-def _hostnames(spec: Mapping[str, Any]) -> Iterator[str]:
-    hosts = (text(mapping(rule).get("host")) for rule in sequence(spec.get("rules")))
-    return (host for host in hosts if host)
-
-
 def _pointer(annotation: str) -> str:
     return f"/metadata/annotations/{annotation.replace('~', '~0').replace('/', '~1')}"
 
 
 # -- patching
-
-
-_MAX_PORTS = 100
 
 
 class _Patcher:
@@ -301,7 +232,7 @@ class _Patcher:
         self._pointers: defaultdict[Backend, list[str]] | None = None
         """The JSON Pointers of the backends, by Service."""
         self._written: set[str] = set()
-        self._ports: dict[Backend, list[Any]] = {}
+        self._paths = PathPatcher(route, self._builder)
 
     def patch(self, plan: RoutePlan) -> RoutePatch | None:
         for guard in plan.guards:
@@ -313,7 +244,7 @@ class _Patcher:
     def _guard(self, rule: Rule, guard: route_plan.Guard) -> None:
         entry, canary = rule.backends[guard.backend], self._canaries.get(rule.group)
         if canary is None:
-            self._builder.test(entry.pointer, entry.native)
+            self._paths.guard(rule)
         elif entry.writable:
             self._test_canary(canary, entry)
             if guard.weight:
@@ -325,20 +256,10 @@ class _Patcher:
         self._builder.test(_pointer(canary.key("canary")), canary.value("canary"))
         if self._pointers is None:
             self._pointers = defaultdict(list)
-            for path in _paths(self._route.spec, self._route.ref.namespace):
+            for path in list_paths(self._route.spec, self._route.ref.namespace):
                 self._pointers[path.backend].append(path.pointer)
         for pointer in self._pointers.get(entry.backend, ()) if entry.backend is not None else ():
-            self._builder.test(f"{pointer}/service/name", _service(entry.native))
-
-    def _refer_to(self, service: Mapping[str, Any], replacement: Backend) -> dict[str, Any]:
-        """It keeps the port, unless the object uses the other Service only on other ports."""
-        if replacement not in self._ports:
-            rules = map(self._route.rules.__getitem__, self._route.find_rules([replacement.key]))
-            ports = (mapping(one.native.get("service")).get("port") for rule in rules for one in rule.backends)
-            self._ports[replacement] = list(itertools.islice(filter(None, ports), _MAX_PORTS))
-        used = self._ports[replacement]
-        port = {"port": used[0]} if used and service.get("port") not in used else {}
-        return {**service, "name": replacement.service, **port}
+            self._builder.test(f"{pointer}/service/name", read_service(entry.native))
 
     def _edit(self, edit: route_plan.Edit) -> None:
         match edit:
@@ -348,23 +269,13 @@ class _Patcher:
                     self._builder.write("add", rule.pointer, str(weight))
             case route_plan.CloseRule(index):
                 self._close(self._route.rules[index])
-            case route_plan.ReplaceBackend(index, _, replacement, port):
-                rule, entry = self._route.rules[index], self._route.rules[index].backends[0]
-                service = with_port(self._refer_to(entry.native["service"], replacement), port)
-                native = {**entry.native, "service": service}
-                self._builder.write("replace", entry.pointer, native)
-                self._builder.keep_original(rule, route_plan.BACKEND, 0, entry.native, {route_plan.BACKEND: native})
+            case route_plan.ReplaceBackend():
+                self._paths.replace(edit)
             case route_plan.RemoveMirror(index, _):
                 key = self._route.rules[index].section
                 self._set(key, self._route.annotations[key], None)
-            case route_plan.RestoreBackend(index, _, original):
-                rule = self._route.rules[index]
-                if rule.section == "rules":
-                    place = rule.pointer.removesuffix("/backend")
-                    match = mapping(rule.match)
-                    self._builder.test(f"{place.partition('/http/')[0]}/host", match.get("host"))
-                    self._builder.test(f"{place}/path", match.get("path"))
-                self._builder.write("replace", rule.pointer, original.value)
+            case route_plan.RestoreBackend():
+                self._paths.restore(edit)
             case route_plan.RestoreField(_, original) if original.field == _ANNOTATION:
                 self._restore_annotation(original)
             case _:
