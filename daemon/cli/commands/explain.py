@@ -163,8 +163,10 @@ def run_plan(options: argparse.Namespace) -> int:
     if refusal := preconditions.check_stable_ready(snapshot):
         raise errors.PullbackError(f"{ref}: {refusal.detail}")
     routes, name = snapshot.routes, f"{canary.object_kind.kind} {canary.object_ref}"
+    unread = "" if snapshot.receives_no_traffic else snapshot.traffic.unread_paths
+    stops = messages.stop_commands(canary, unread)
     document: list[dict[str, Any]] = [
-        {"route": name, "changes": [], "patch": [], "command": command} for command in controller.commands(canary).stop
+        {"route": name, "changes": [], "patch": [], "command": command} for command in stops
     ]
     document += [
         {
@@ -177,13 +179,14 @@ def run_plan(options: argparse.Namespace) -> int:
     ]
     if document:
         table = "\n".join(map(_format_patch, document))
-    elif not snapshot.receives_no_traffic and snapshot.traffic.unread_paths:
-        unread = snapshot.traffic.unread_paths
+    elif unread:
         table = f"# Pullback cannot read the routes of {unread}; in a rollback, {controller.texts.stop}"
     elif routes:
         table = f"{ref} is at 0% on every route: " + ", ".join(str(route.ref) for route in routes)
     else:
         table = f"no route sends requests to {ref}"
+    if missing := messages.describe_missing_command(canary, unread):
+        table += f"\n# {missing}"
     if not is_complete:
         table += "\n# This covers only the routes that you may read. Others can send requests to the canary too."
     terminal.print_document(document, options.output, table=table)

@@ -19,7 +19,7 @@ from daemon.model.stable_update import count_earlier_pods
 from daemon.model.weights import FULL_PERCENT, is_same_weight
 from daemon.oncall.accounts import advice, canary_pods, config_maps, controller_failures, failed_builds, outages, words
 from daemon.oncall.accounts.rollback_state import find_analysis, find_state, is_after_promotion
-from daemon.rollback.policy.messages import pullback_command
+from daemon.rollback.policy.messages import describe_missing_command, pullback_command
 from daemon.traffic.controllers.kinds import controller_of
 from daemon.util.parsing.text import truncate_line
 
@@ -49,6 +49,7 @@ class CanaryFacts(NamedTuple):
     revert_target: str = ""
     has_harm_page: bool = False
     """The reader also gets the account of the harm after the rollback."""
+    unread_paths: str = ""
 
 
 def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Account:
@@ -262,7 +263,7 @@ def _describe_escalation(record: Rollback, canary: Canary, facts: CanaryFacts) -
                 f"and {weight:g}% go to the canary."
             )
     elif weight:
-        step = set_to_zero(canary)
+        step = set_to_zero(canary, facts.unread_paths)
     else:
         step = _look_for_requests(record, canary, facts.workload)
     obstacle = words.sentence(words.without_command(without_reason(record.message)))
@@ -289,7 +290,9 @@ def repair_stable(canary: Canary, stable: Workload | None = None) -> Advice:
     return Advice(text, command or controller_of(canary).commands(canary).inspect_stable)
 
 
-def set_to_zero(canary: Canary) -> Advice:
+def set_to_zero(canary: Canary, unread_paths: str = "") -> Advice:
+    if missing := describe_missing_command(canary, unread_paths):
+        return Advice(missing)
     return Advice("Set the canary to 0% with the commands that this one prints.", pullback_command("plan", canary.ref))
 
 

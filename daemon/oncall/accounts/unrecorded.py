@@ -25,7 +25,7 @@ def describe(
         state, users, steps = "has its routes at 0%", rollbacks.AT_ZERO, (_REPAIR, advice.DEPLOY_FIX)
     else:
         state, users = "can still get traffic", "Users are affected: the canary is not at 0%."
-        steps = (rollbacks.set_to_zero(canary), _REPAIR)
+        steps = (rollbacks.set_to_zero(canary, snapshot.traffic.unread_paths), _REPAIR)
 
     needs_person = must_stay or decision.verdict is Verdict.ESCALATE
     obstacle = f"{words.sentence(words.without_command(decision.detail))} " if needs_person else ""

@@ -21,6 +21,7 @@ def read_summary(record: Rollback, store: Store, snapshots: SnapshotBuilder, opt
             workload=store.workload(canary),
             stable=store.stable_workload(canary),
             rollbacks=store.records(canary.ref),
+            unread_paths=store.unread_paths(canary),
             revert_target=messages.name_target(canary, find_last_good(canary, store.revisions(canary.ref))),
         )
     # With an empty state, because building a snapshot changes the state.

@@ -190,6 +190,7 @@ class HealthReader:
             pages_of_neighbors=find_pages_of_neighbors(canary, store.held_for_neighbors()),
             empty_routes=() if is_off else empty,
             is_switched_off=is_off,
+            unread_paths=store.unread_paths(canary),
             silence=context.find_silence(canary),
             standstill=find_standstill(canary, destinations.workloads, revisions, rollbacks, context.now()),
             bake_ends_at=None if canary.is_under_analysis else bake_ends_at,

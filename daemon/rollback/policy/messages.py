@@ -42,10 +42,27 @@ def revert_to_command(canary: CanaryRef, name: str) -> str:
     return pullback_command("revert", canary, f"--to {shlex.quote(name)}" if name else "")
 
 
+def stop_commands(canary: Canary, unread_paths: str) -> tuple[str, ...]:
+    """The commands that make the controller stop the release, also on the paths that Pullback cannot write."""
+    commands = controller_of(canary).commands(canary)
+    return (*commands.stop, *commands.stop_unread) if unread_paths else commands.stop
+
+
+def describe_missing_command(canary: Canary, unread_paths: str) -> str:
+    """Says that no command closes the paths that Pullback cannot write. Empty if one does, or if there are none."""
+    is_released = canary.is_under_analysis or canary.abort_requested
+    if not (unread_paths and canary.has_router and is_released) or stop_commands(canary, unread_paths):
+        return ""
+    return (
+        f"No command takes the users away, because Pullback cannot write the routes of {unread_paths}. "
+        "Edit that route yourself, so that it leads only to stable."
+    )
+
+
 def zero_commands(snapshot: CanarySnapshot) -> Sequence[str]:
     """The commands that set the canary to 0 without Pullback. If its routes are at 0, the commands that show them."""
     canary = snapshot.canary
-    aborts = controller_of(canary).commands(canary).stop if canary is not None else ()
+    aborts = stop_commands(canary, snapshot.traffic.unread_paths) if canary is not None else ()
     patches = list_zero_patches(snapshot.routes)
     if patches or aborts:
         return [*aborts, *(patch_command(patch) for patch in patches)]

@@ -79,6 +79,8 @@ class ControllerCommands:
     """Continue a release that does not use the gates."""
     inspect_stable: str
     """Show why the stable pods are not ready."""
+    stop_unread: tuple[str, ...] = ()
+    """After ``stop``: make the controller close the paths that Pullback cannot write."""
     skip_analysis: str = ""
     """Promote the revision without its remaining steps."""
     restore_analysis: str = ""

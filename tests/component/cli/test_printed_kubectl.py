@@ -83,6 +83,12 @@ TESTED_ELSEWHERE = {
         "component/revert/test_revert.py"
     ),
     "kubectl patch VALUE --type=json VALUE -p VALUE": "component/cli/test_cli.py",
+    "kubectl patch canaries.flagger.app VALUE -n VALUE --subresource=status --type merge -p VALUE": (
+        "controllers/test_unread_routers.py"
+    ),
+    "kubectl wait rollouts.argoproj.io/VALUE -n VALUE --for=VALUE --timeout=VALUEs": (
+        "controllers/test_unread_routers.py"
+    ),
 }
 """Commands that other tests run."""
 

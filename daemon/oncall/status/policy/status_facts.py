@@ -70,6 +70,8 @@ class StatusFacts:
     """The page about a version that no promotion has replaced in all stable pods."""
     harm_after_rollback: Harm | None = dataclasses.field(default=None, kw_only=True)
     """Also before it has lasted long enough for a page."""
+    unread_paths: str = dataclasses.field(default="", kw_only=True)
+    """The paths to the canary that Pullback can neither read nor write."""
     has_ending_pods: bool = dataclasses.field(default=False, kw_only=True)
     """The last pods that stable has replaced can still answer requests."""
     workload_version: str = dataclasses.field(default="", kw_only=True)

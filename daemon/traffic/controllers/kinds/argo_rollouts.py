@@ -16,7 +16,7 @@ from daemon.model.rollback_status import Cleanup, CleanupState
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import Route, RouteRef, Service
 from daemon.model.steps import ABORT_ROLLOUT_PATCH, Wait
-from daemon.traffic.controllers import argo_hold
+from daemon.traffic.controllers import argo_hold, argo_unread_paths
 from daemon.traffic.controllers.cleanup_steps import (
     CleanupInput,
     CleanupStep,
@@ -78,6 +78,7 @@ class ArgoRollouts:
         stable = shlex.quote(f"{ROLLOUT_REVISION_LABEL}={canary.promoted_revision}")
         return ControllerCommands(
             stop=tuple(stop),
+            stop_unread=argo_unread_paths.list_commands(canary),
             retry=f"kubectl argo rollouts retry rollout {name}",
             promote=f"kubectl argo rollouts promote {name}",
             skip_analysis=f"kubectl argo rollouts promote {name} --full",

@@ -49,6 +49,8 @@ from daemon.util.parsing import formats
 
 _RESTARTABLE_KINDS = frozenset({"deployment", "daemonset"})
 """kubectl cannot restart the third kind of target, a Service of Kubernetes or Knative."""
+_FAIL_PATCH = '{"status":{"failedChecks":1000000}}'
+"""Above any threshold, and below the number that Pullback writes itself and takes back without a rollback."""
 _DEFAULT_INTERVAL_SECONDS = 60.0
 _SHORTEST_INTERVAL_SECONDS = 10.0
 
@@ -84,8 +86,13 @@ class Flagger:
         if canary.can_be_from_flux:
             restart += " --field-manager=flux-client-side-apply"
         patch = f"kubectl patch canaries.flagger.app {canary.ref.name} -n {canary.ref.namespace} --type merge -p "
+        fail = (
+            f"kubectl patch canaries.flagger.app {canary.ref.name} -n {canary.ref.namespace} --subresource=status "
+            f"--type merge -p {shlex.quote(_FAIL_PATCH)}"
+        )
         return ControllerCommands(
             stop=(),
+            stop_unread=(fail,) if canary.is_under_analysis and not canary.is_told_to_fail else (),
             # Flagger does not analyse a pod template again that has failed. A restart changes the template.
             retry=restart if kind in _RESTARTABLE_KINDS else "",
             promote="",

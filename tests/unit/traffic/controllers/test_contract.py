@@ -16,7 +16,7 @@ from daemon.kubernetes.transport.responses import ReceivedObject
 from daemon.model.canary import CanaryRef
 from daemon.model.snapshot_parts import AlertEvidence
 from daemon.model.steps import AbortRollout, SetRouteToZero
-from daemon.rollback.policy import evaluation, rollback_plan
+from daemon.rollback.policy import evaluation, messages, rollback_plan
 from daemon.rollback.policy.active_rollback import ActiveRollback, State
 from daemon.rollback.reconcile_state import ReconcileState
 from daemon.settings import Settings
@@ -105,7 +105,8 @@ def test_a_release_has_its_real_weight_and_an_alert_rolls_it_back(name, options)
 @recordings("rollback")
 def test_an_abort_comes_before_the_route_write(name):
     writes_route = name.endswith("two-routers") or not name.endswith((*UNREAD, "dynamic-scale"))
-    assert Replay(name, "released").writes() == [AbortRollout] * ("argo" in name) + [SetRouteToZero] * writes_route
+    routes = 2 if "alb" in name else int(writes_route)
+    assert Replay(name, "released").writes() == [AbortRollout] * ("argo" in name) + [SetRouteToZero] * routes
 
 
 @recordings("rollback")
@@ -122,6 +123,29 @@ def test_a_route_that_is_not_found_is_not_at_zero(name):
     replay = Replay(name, "released", without=["VirtualService", "Ingress"])
     assert not replay.snapshot.receives_no_traffic
     assert replay.view.snapshots.weight(replay.canary) == replay.percent
+
+
+@pytest.mark.parametrize(
+    ("name", "changes", "ready", "expected"),
+    [
+        ("argo-smi", {"abort_requested": True}, 3, "replicaProgressThreshold"),
+        ("argo-smi", {"abort_requested": True}, 4, "No command"),
+        ("argo-smi", {"abort_requested": True, "dynamic_stable_scale": True}, 3, "No command"),
+        ("flagger-smi", {}, 2, "failedChecks"),
+        ("flagger-smi", {"is_told_to_fail": True}, 2, "No command"),
+    ],
+)
+def test_an_unread_path_gets_a_command_or_the_statement_that_none_exists(name, changes, ready, expected):
+    replay = Replay(f"rollback-{name}", "released")
+    stable = dataclasses.replace(replay.snapshot.stable_workload, ready_replicas=ready)
+    canary = dataclasses.replace(replay.canary, own_stable_workload=stable, **changes)
+    unread = replay.snapshot.traffic.unread_paths
+
+    (text,) = filter(None, (*messages.stop_commands(canary, unread), messages.describe_missing_command(canary, unread)))
+
+    assert expected in text
+    assert not messages.stop_commands(canary, "")
+    assert not messages.describe_missing_command(canary, "")
 
 
 @recordings("empty-stable")

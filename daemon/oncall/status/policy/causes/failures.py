@@ -123,6 +123,7 @@ def _describe_rollback(record: Rollback, facts: StatusFacts) -> Finding:
         workload=facts.workload,
         stable=facts.stable,
         rollbacks=facts.rollbacks,
+        unread_paths=facts.unread_paths,
         has_harm_page=AFTER_ROLLBACK in facts.pages,
     )
     state, account = find_state(record), rollbacks.describe(record, facts.canary, present)
