@@ -71,7 +71,9 @@ class Playground:
                 await stack.post_alert(version)  # again and again, as Alertmanager does
             if reported not in {None, state}:
                 hint = "; type approve" if state[0] == "WaitingPromotion" else ""
-                self._report(f"{state[0] or 'Deleted'}: canary {version} at {state[1]}%, stable {self._running[STABLE]}{hint}")
+                self._report(
+                    f"{state[0] or 'Deleted'}: canary {version} at {state[1]}%, stable {self._running[STABLE]}{hint}"
+                )
             reported = state
             await asyncio.sleep(_SYNC_SECONDS)
 

@@ -249,12 +249,14 @@ def _set(holder: JsonObject, path: Path, value: object) -> None:
 
 
 def _remove(holder: JsonObject, path: Path) -> None:
-    for key in path[:-1]:
-        inner = holder.get(key)
-        if not isinstance(inner, dict):
-            return
-        holder = inner
-    holder.pop(path[-1], None)
+    """A map goes with its last field."""
+    inner = holder.get(path[0])
+    if path[1:] and isinstance(inner, dict) and path[1] in inner:
+        _remove(inner, path[1:])
+        if not inner:
+            del holder[path[0]]
+    elif not path[1:]:
+        holder.pop(path[0], None)
 
 
 def _conflict(conflicts: list[tuple[JsonObject, Path]]) -> ApiError:
