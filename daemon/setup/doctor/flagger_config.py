@@ -4,7 +4,6 @@ Flagger calls all webhooks of an interval one after the other. A slow webhook de
 """
 
 import re
-import urllib.parse
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
@@ -27,6 +26,7 @@ from daemon.setup.doctor.documents import Document
 from daemon.setup.doctor.examination import FLAGGER_PATH, MAX_ROLLBACK_SECONDS, DoctorContext, Finding, fail, ok, warn
 from daemon.util.parsing.formats import duration_or_default, format_duration
 from daemon.util.parsing.lenient import at, field_text, mapping, sequence
+from daemon.util.parsing.urls import split_url
 
 _TEMPLATE = re.compile(r"\{\{[^}]*\}\}")
 _INTERVAL_TEMPLATE = re.compile(r"\{\{-?\s*interval\s*-?\}\}")
@@ -66,7 +66,7 @@ def webhook_type(webhook: Mapping[str, Any]) -> str:
 def is_pullback_webhook(webhook: Mapping[str, Any]) -> bool:
     """The path identifies Pullback; its Service can have any name."""
     url = read_webhook_url(webhook)
-    return FLAGGER_PATH in urllib.parse.urlsplit(url).path + "/" or find_short_webhook(url) is not None
+    return FLAGGER_PATH in split_url(url).path + "/" or find_short_webhook(url) is not None
 
 
 def calls_pullback(webhooks: Sequence[Mapping[str, Any]], type_: str) -> bool:
@@ -75,7 +75,7 @@ def calls_pullback(webhooks: Sequence[Mapping[str, Any]], type_: str) -> bool:
 
 def hide_credentials(url: str) -> str:
     """The URL without credentials and query."""
-    parts = urllib.parse.urlsplit(url)
+    parts = split_url(url)
     return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}{parts.path}"
 
 
@@ -141,7 +141,7 @@ def _examine_target(canary: FlaggerCanary) -> Iterator[Finding]:
 
 
 def _examine_path(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any]) -> Iterator[Finding]:
-    path = urllib.parse.urlsplit(read_webhook_url(webhook)).path
+    path = split_url(read_webhook_url(webhook)).path
     type_ = webhook_type(webhook)
     if SHORT_WEBHOOK_PATHS.get(path, path.partition(FLAGGER_PATH)[2]) != type_:
         yield fail(
@@ -155,7 +155,7 @@ def _examine_credentials(
 ) -> Iterator[Finding]:
     if context.anonymous_flagger:
         return
-    url, where = urllib.parse.urlsplit(str(webhook.get("url"))), canary.locate("webhooks", index, "url")
+    url, where = split_url(str(webhook.get("url"))), canary.locate("webhooks", index, "url")
     namespace = canary.namespace or url.username or ""
     command = f"pullback hooks -n {namespace or 'NAMESPACE'}"
     authenticator = context.webhook_authenticator
