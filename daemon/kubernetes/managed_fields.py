@@ -20,9 +20,28 @@ def owns(entry: _Json, *path: str) -> bool:
     return at(entry, "fieldsV1", *(f"f:{name}" for name in path)) is not None
 
 
+def list_owning_entries(document: _Json, *path: str) -> list[_Json]:
+    """The entries that have this field, or a field below it."""
+    return [entry for entry in list_entries(document) if owns(entry, *path)]
+
+
 def list_owners(document: _Json, *path: str) -> set[str]:
     """The managers of this field, or of a field below it."""
-    return {text(entry.get("manager")) for entry in list_entries(document) if owns(entry, *path)}
+    return {text(entry.get("manager")) for entry in list_owning_entries(document, *path)}
+
+
+def add_entry(entries: list[_Json], added: _Json) -> list[_Json]:
+    """The API server drops the entry of a manager that has lost its last field, so ``added`` can be new."""
+    for index, entry in enumerate(entries):
+        if all(entry.get(name) == added.get(name) for name in ("manager", "operation", "subresource")):
+            fields = unite(mapping(entry.get("fieldsV1")), mapping(added.get("fieldsV1")))
+            return [*entries[:index], {**entry, "fieldsV1": fields}, *entries[index + 1 :]]
+    return [*entries, added]
+
+
+def unite(first: _Json, second: _Json) -> _Json:
+    """The fields of two values of ``fieldsV1``."""
+    return {name: unite(mapping(first.get(name)), mapping(second.get(name))) for name in {**first, **second}}
 
 
 def find_gitops_tool(document: _Json) -> str:

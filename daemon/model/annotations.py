@@ -46,6 +46,9 @@ HOLD = "pullback.dev/hold"
 """Written by Pullback while the detection suspects the canary."""
 HELD_AT = "pullback.dev/held-at"
 """Written by Pullback while the traffic limit stops a controller."""
+REQUEST_REPEATED = "pullback.dev/request-repeated"
+"""Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so
+misses a request that has arrived in between."""
 
 PROFILE = "pullback.dev/profile"
 PROTECTION = "pullback.dev/protection"
@@ -55,6 +58,8 @@ DETECTION = "pullback.dev/detection"
 DETECTION_ACTS = "act"
 PROTECTED_CANARY = "pullback.dev/protected-canary"
 """On a stable Service: the detection acts on each of its canaries. The value is the name that ``protect`` got."""
+INSTALLATION = "pullback.dev/installation"
+"""NAMESPACE/NAME of the installation for which ``protect`` has last run. Only its uninstall ends the protection."""
 INTENDED_CHANGE = "pullback.dev/intended-change"
 """Endpoints that are meant to refuse, redirect or take longer, separated by commas. A final ``*`` matches any rest."""
 APPROVED = "pullback.dev/approved"
@@ -77,6 +82,11 @@ ACTION_BY = "pullback.dev/action-by"
 FINISH = "pullback.dev/finish"
 """The revision that the stable version has taken over."""
 
+_LASTING = frozenset(
+    {"canary", "stable", "workload", "stable-workload", "stage-driver", "profile", "intended-change", "reverted"}
+)
+"""What a team declares in its manifests, and the note of a revert, which belongs to the pod template."""
+
 MAX_TEXT_LENGTH = 1000
 """Characters that are read of a name or reason."""
 
@@ -84,6 +94,12 @@ MAX_TEXT_LENGTH = 1000
 def limit_text(value: str) -> str:
     """A name or reason on one line, within ``MAX_TEXT_LENGTH``."""
     return text.truncate_line(value, MAX_TEXT_LENGTH)
+
+
+def is_state(name: str) -> bool:
+    """Whether Pullback or one of its commands has written this annotation for a time."""
+    domain, _, key = name.partition("/")
+    return f".{domain}".endswith(".pullback.dev") and (domain != "pullback.dev" or key not in _LASTING)
 
 
 def json_pointer(name: str) -> str:
@@ -103,6 +119,7 @@ class AnnotationFields(TypedDict):
     alert_pauses: tuple[AlertPause, ...]
     profile: str
     detection_acts: bool
+    installation: str
     intended_changes: tuple[str, ...]
     protection: str
     hold: Hold | None
@@ -132,6 +149,7 @@ def read(annotations: Mapping[str, str]) -> AnnotationFields:
         "staged_weight": _read_staged_weight(annotations),
         "profile": field_text(annotations, PROFILE),
         "detection_acts": _is_act(field_text(annotations, DETECTION)),
+        "installation": _read_text(annotations, INSTALLATION),
         "intended_changes": _read_list(annotations, INTENDED_CHANGE),
         "protection": field_text(annotations, PROTECTION)[: 8 * MAX_TEXT_LENGTH],
         "hold": read_hold(annotations.get(HOLD)),

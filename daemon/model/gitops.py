@@ -85,6 +85,8 @@ class GitOpsState:
     """When Argo CD has last compared the route or workload with Git, if it has found no difference."""
     is_deploying: bool = False
     """A sync or a reconciliation has begun. It still writes after a suspension."""
+    is_suspended_by_team: bool = False
+    """Its controller does not revert changes, and that is no loan of Pullback."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -12,6 +12,7 @@ from daemon.model.canary import AlertPause, Approval, Canary, CanaryRef, Resolve
 from daemon.model.decision import Decision, Reason, RollbackRequest
 from daemon.model.gate import CheckResult, CheckStatus, CheckTarget, FlaggerWebhook, RejectedWebhook
 from daemon.model.gitops import WeightDrift
+from daemon.model.loans import Loan
 from daemon.model.measurements import (
     RequestFinding,
 )
@@ -93,22 +94,10 @@ class CanaryClient(Protocol):
 
     async def forget_resolved_alerts(self, canary: CanaryRef, fingerprints: Sequence[str]) -> Canary: ...
 
-    async def shorten_deadline(self, canary: CanaryRef, original: int | None, seconds: int) -> Canary:
-        """Shortens the progress deadline, and saves ``original`` (None: absent) in an annotation by the same write.
+    async def borrow(self, canary: Canary, loan: Loan) -> Canary: ...
 
-        Raises Conflict if the deadline is no longer ``original``.
-        """
-        ...
-
-    async def restore_deadline(self, canary: CanaryRef, expected: int | None, original: int | None) -> Canary:
-        """Restores the progress deadline and removes the annotation.
-
-        Raises Conflict if the deadline is no longer ``expected``.
-        """
-        ...
-
-    async def set_interval(self, canary: Canary, interval: str | None) -> Canary:
-        """Writes Flagger's ``analysis.interval``, or removes it. Raises Conflict if the object has changed."""
+    async def give_back(self, canary: Canary, *borrowed: Loan) -> Canary:
+        """Also finishes a hand-over that was interrupted."""
         ...
 
     async def abort(self, canary: CanaryRef) -> Canary:

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from daemon.model.canary import AlertPause, CanaryRef, ResolvedAlert, Workload
+from daemon.model.loans import Loan
 from daemon.model.rollback import NewRollback, Rollback, StatusPatch
 from daemon.model.route import CanaryBackends, RoutePatch
 from daemon.util.errors import ExternalError
@@ -64,6 +65,20 @@ class RestoreReplicas:
     canary: CanaryRef
     workload: Workload
     replicas: int
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Borrow:
+    """Change a field of the canary's object for a time."""
+
+    loan: Loan
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class GiveBack:
+    """Restore a field of the canary's object."""
+
+    loan: Loan
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -1,13 +1,16 @@
 """Pullback's own suspension of a Flagger ``Canary``. The annotation ``pullback.dev/suspension`` stores it as JSON.
 
-The annotation and the field are always written together. So a field without its annotation is the team's, and an
-annotation without its field shows that another client has undone the suspension.
+The annotation says why Pullback has borrowed a switch, and outlasts that loan until the end of the release.
+If it names a switch whose loan is not in force, another client has undone the suspension.
 """
 
 import dataclasses
 import enum
 import json
+from collections.abc import Set
 
+from daemon.model import loans
+from daemon.model.loans import Loan
 from daemon.util.parsing import json_reader
 
 ANNOTATION = "pullback.dev/suspension"
@@ -21,6 +24,10 @@ class Switch(enum.StrEnum):
     READY_THRESHOLD = "canaryReadyThreshold"
     """Above 100%, the pods are never ready enough. Flagger still sees a fix, and keeps its progress deadline."""
 
+    @property
+    def loan(self) -> Loan:
+        return loans.SUSPEND if self is Switch.SUSPEND else loans.READY_THRESHOLD
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Suspension:
@@ -31,8 +38,6 @@ class Suspension:
     """The team's webhooks have allowed the first weight of this release, so Pullback may write that weight."""
     switch: Switch | None = None
     """None while Flagger runs."""
-    original: int | None = None
-    """The team's value of the switch. None if the field was absent."""
     is_undone: bool = dataclasses.field(default=False, compare=False)
     """Another client has set the switch since. The object shows that, so it is not stored."""
 
@@ -41,22 +46,24 @@ class Suspension:
         return self.switch is not None and not self.is_undone
 
     def dump(self) -> str:
-        fields = {"hasPassedStart": self.has_passed_start, "field": self.switch, "original": self.original}
-        return json.dumps({"release": self.release, **fields})
+        return json.dumps({"release": self.release, "hasPassedStart": self.has_passed_start, "field": self.switch})
 
 
-def read(value: str | None) -> Suspension | None:
-    """An unreadable value belongs to no release, so the leader removes it."""
-    if not value:
-        return None
+def read(value: str | None, borrowed: Set[Loan]) -> Suspension | None:
+    """A borrowed switch that the annotation does not explain belongs to no release, so the leader gives it back."""
+    stored = _parse(value) if value else None
+    for switch in Switch:
+        if switch.loan in borrowed and (stored is None or stored.switch is not switch):
+            return Suspension("(unknown)", switch=switch)
+    if stored is None or stored.switch is None:
+        return stored
+    return dataclasses.replace(stored, is_undone=stored.switch.loan not in borrowed)
+
+
+def _parse(value: str) -> Suspension:
     try:
         fields = json_reader.loads(value)
-        switch, original = fields["field"], fields["original"]
-        return Suspension(
-            str(fields["release"]),
-            fields["hasPassedStart"] is True,
-            Switch(switch) if switch else None,
-            original if isinstance(original, int) else None,
-        )
+        switch = Switch(fields["field"]) if fields["field"] else None
+        return Suspension(str(fields["release"]), fields["hasPassedStart"] is True, switch)
     except LookupError, RecursionError, TypeError, ValueError:
-        return Suspension("(unreadable)")
+        return Suspension("(unknown)")

@@ -3,15 +3,17 @@
 A deployment replaces the whole list of webhooks, but keeps an annotation that its manifest does not name.
 The copy has the URLs as they are. So the daemon hands out no password, and writes only what a client with
 access to the copy could write itself.
+It restores nothing on another object than its own, and no webhook with the credentials of another namespace.
 """
 
 import dataclasses
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from daemon.util.parsing import json_reader
 from daemon.util.parsing.lenient import count, mapping, sequence, text
+from daemon.util.parsing.urls import split_url
 
 ANNOTATION = "pullback.dev/webhooks"
 
@@ -38,8 +40,9 @@ class WebhookCopy:
         missing = [webhook for webhook in self.webhooks if webhook.get("type") not in types]
         return missing if any(webhook.get("type") in _NEEDED for webhook in missing) else []
 
-    def dump(self) -> str:
+    def dump(self, namespace: str, name: str) -> str:
         return json.dumps({
+            "object": f"{namespace}/{name}",
             "webhooks": self.webhooks,
             "followsAnnotation": self.follows_annotation,
             "release": self.release,
@@ -48,12 +51,19 @@ class WebhookCopy:
         })  # fmt: skip
 
 
-def read(value: str | None) -> WebhookCopy | None:
+def select_usable(webhooks: Iterable[Webhook], namespace: str) -> tuple[Webhook, ...]:
+    """The user in the URL is the namespace for which Pullback accepts the password."""
+    return tuple(one for one in webhooks if split_url(text(one.get("url"))).username in {None, namespace})
+
+
+def read(value: str | None, namespace: str, name: str) -> WebhookCopy | None:
     """An unreadable value counts as absent, so the daemon makes a new copy."""
     try:
         fields = json_reader.loads(value or "{}")
-        webhooks = tuple(map(mapping, sequence(fields["webhooks"])))
+        webhooks = select_usable(map(mapping, sequence(fields["webhooks"])), namespace)
     except LookupError, RecursionError, TypeError, ValueError:
+        return None
+    if fields.get("object") not in (None, f"{namespace}/{name}"):
         return None
     return WebhookCopy(
         webhooks,

@@ -25,7 +25,7 @@ _SYNC_SECONDS, _POLL_SECONDS = 10.0, 0.25
 """The wait for a sync that has begun. After this time, it usually waits only for healthy pods."""
 
 
-def _holder(ref: CanaryRef) -> str:
+def name_holder(ref: CanaryRef) -> str:
     """It has another form than the holders of rollbacks, which end with their records."""
     return f"{ref}:revert"
 
@@ -82,7 +82,7 @@ class RevertSuspension:
         """Adds each state that it has changed to ``own_writes``, also if it fails afterwards."""
         for _ in range(_MAX_ATTEMPTS):
             state = await self._owners.read(owner.owner, owner.target)
-            step = policy.plan_suspension(state, owner.owner, _holder(ref), was_suspended=False)
+            step = policy.plan_suspension(state, owner.owner, name_holder(ref), was_suspended=False)
             if isinstance(step, ManualAction | policy.NotNeeded):
                 return step.detail
             if isinstance(step, policy.IsSuspended) or state is None:
@@ -109,7 +109,7 @@ class RevertSuspension:
         """Returns whether the owner is still suspended for a revert. ``check`` is called before the write."""
         owner = await self._find_owner(canary)
         state = await self._owners.read(owner.owner, owner.target) if owner is not None else None
-        step = policy.plan_resumption(state, (_holder(canary.ref),))
+        step = policy.plan_resumption(state, (name_holder(canary.ref),))
         if state is None or step is None:
             return False
         if read_revert is not None and _is_needed(state, await read_revert()):

@@ -3,6 +3,7 @@
 import pytest
 
 from daemon.detection.policy.pacing import read_cost
+from tests.support.cluster import write_guard
 
 
 @pytest.fixture
@@ -14,3 +15,12 @@ def prompt_reads(monkeypatch):
     """
     monkeypatch.setattr(read_cost, "ACTING_SHARE", 1.0)
     monkeypatch.setattr(read_cost, "REPORTING_SHARE", 1.0)
+
+
+@pytest.fixture(autouse=True)
+def unlisted_writes():
+    """Each test also checks invariant 31 for the code that it runs."""
+    with pytest.MonkeyPatch.context() as patched:
+        found = write_guard.watch_writes(patched)
+        yield found
+    assert not found, "add these fields to daemon/model/loans.py, and give them back"

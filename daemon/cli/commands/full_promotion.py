@@ -15,10 +15,11 @@ from daemon.cli.output.terminal import ProgressLine
 from daemon.cluster.policy.standstill import awaits_release
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger.canary import ANALYSIS_SKIPPED, read_canary, write_skipped_analysis
+from daemon.kubernetes.flagger.adapter import plan_skip
+from daemon.kubernetes.flagger.writer import FlaggerWriter
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SkippedAnalysis
-from daemon.model.resources import CANARIES, DEPLOYMENT
+from daemon.model.resources import DEPLOYMENT
 from daemon.model.revision import PodTemplate
 from daemon.oncall.actions import confirmations, full_promotion, user_actions
 from daemon.oncall.actions.full_promotion import Progress
@@ -150,13 +151,9 @@ class FullPromotion:
         if canary.skips_analysis:
             return canary
         workload = reading.view.store.workload(canary)
-        skipped = SkippedAnalysis(workload.template_hash if workload else "", now, (("skipAnalysis", None),))
-        metadata = {
-            "resourceVersion": canary.resource_version,
-            "annotations": {ANALYSIS_SKIPPED: write_skipped_analysis(skipped)},
-        }
-        body = {"metadata": metadata, "spec": {"skipAnalysis": True}}
-        return read_canary(await self.client.merge(USER, CANARIES, self.ref.namespace, self.ref.name, body))
+        skipped = SkippedAnalysis(workload.template_hash if workload else "", now)
+        writer = FlaggerWriter(self.client, lambda _: USER)
+        return await writer.change(self.ref, lambda edit: plan_skip(edit, skipped), canary.resource_version)
 
     async def _restore_analysis(self, skipping: Canary) -> None:
         async def attempt() -> None:

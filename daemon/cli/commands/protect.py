@@ -1,4 +1,4 @@
-"""``pullback protect`` and ``unprotect``: show the changes, ask, and make them."""
+"""``pullback protect``: shows the changes, asks, and makes them."""
 
 import argparse
 import asyncio
@@ -8,11 +8,9 @@ from collections.abc import Sequence
 from typing import Any
 
 from daemon.app import command_connection
-from daemon.app.cluster_view import ClusterView
 from daemon.app.command_connection import CommandConnection
 from daemon.app.dependencies import Dependencies
 from daemon.cli import arguments, cluster, gitops
-from daemon.cli.commands import uninstall
 from daemon.cli.output import protect_report, terminal
 from daemon.cli.status_reader import Selection
 from daemon.kubernetes.client import KubernetesClient
@@ -22,7 +20,7 @@ from daemon.model.resources import CONFIG_MAPS, FLAGGER_CANARY, SERVICES, Resour
 from daemon.monitoring.access import Access
 from daemon.settings import Settings
 from daemon.setup.doctor import mutual_tls
-from daemon.setup.protect import changes, first_release, monitoring, removal, service_marks, verification
+from daemon.setup.protect import changes, first_release, monitoring, service_marks, verification
 from daemon.setup.protect.additions import Additions
 from daemon.setup.protect.changes import Change, MissingError
 from daemon.setup.protect.fleet import Fleet
@@ -36,7 +34,7 @@ _LINKERD_ROUTES = Resource("policy.linkerd.io", "v1beta3", "httproutes", "HTTPRo
 
 
 def run_protect(options: argparse.Namespace) -> int:
-    settings, selection = _read_selection(options)
+    settings, selection = read_selection(options)
     try:
         return asyncio.run(_protect(settings, selection, options))
     except (MissingError, errors.ExternalError) as error:
@@ -46,7 +44,7 @@ def run_protect(options: argparse.Namespace) -> int:
         return 1
 
 
-def _read_selection(options: argparse.Namespace) -> tuple[Settings, Selection]:
+def read_selection(options: argparse.Namespace) -> tuple[Settings, Selection]:
     is_all = options.all
     if bool(options.name) == is_all:
         raise errors.ConfigurationError("expected either the name of a canary or --all")
@@ -58,9 +56,11 @@ def _read_selection(options: argparse.Namespace) -> tuple[Settings, Selection]:
 
 async def _protect(settings: Settings, selection: Selection, options: argparse.Namespace) -> int:
     async with cluster.connect(settings) as client:
-        installation = await _find_installation(client, options)
+        installation = await find_installation(client, options)
         if installation is None:
-            raise MissingError(f"there is no installation {_daemon(options)}; install the chart, or set --installation")
+            raise MissingError(
+                f"there is no installation {name_daemon(options)}; install the chart, or set --installation"
+            )
         async with command_connection.connect(
             installation.settings.model_copy(update={"kubernetes": settings.kubernetes})
         ) as connection:
@@ -122,7 +122,7 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
     if options.output:
         if fleet.unloaded_groups:
             sys.stdout.write("# Add the file that -o rules prints to the rule_files of Prometheus.\n")
-        _print_for_git(planned)
+        print_for_git(planned)
         return 0
     terminal.print_text(protect_report.describe_found(fleet))
     try:
@@ -139,12 +139,12 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
     return 1 if any(one.missing for one in fleet.plans) else 0
 
 
-def _daemon(options: argparse.Namespace) -> str:
+def name_daemon(options: argparse.Namespace) -> str:
     return str(options.installation or "pullback/pullback")
 
 
-async def _find_installation(client: KubernetesClient, options: argparse.Namespace) -> Installation | None:
-    namespace, name = _daemon(options).split("/")
+async def find_installation(client: KubernetesClient, options: argparse.Namespace) -> Installation | None:
+    namespace, name = name_daemon(options).split("/")
     found = await changes.find(client, CONFIG_MAPS, namespace, name)
     return None if found is None else Installation(client, found, cluster.parse_installation(found))
 
@@ -239,15 +239,19 @@ async def _find_monitoring(
 
 async def _apply(planned: Sequence[Change], command: str, options: argparse.Namespace) -> bool:
     """False if the person declines."""
-    if not planned:
-        terminal.print_text("Nothing to change.")
-        return True
-    terminal.print_text(protect_report.describe_changes(planned))
-    if not options.yes and not (terminal.can_confirm(command) and terminal.confirm("Make these changes?")):
+    if not confirm(planned, command, options):
         return False
     for change in planned:
         await change.apply()
     return True
+
+
+def confirm(planned: Sequence[Change], command: str, options: argparse.Namespace) -> bool:
+    if not planned:
+        terminal.print_text("Nothing to change.")
+        return True
+    terminal.print_text(protect_report.describe_changes(planned))
+    return bool(options.yes or (terminal.can_confirm(command) and terminal.confirm("Make these changes?")))
 
 
 def _print_rules(fleet: Fleet) -> int:
@@ -262,7 +266,7 @@ def _print_rules(fleet: Fleet) -> int:
     return 0
 
 
-def _print_for_git(planned: Sequence[Change]) -> None:
+def print_for_git(planned: Sequence[Change]) -> None:
     """Values of the chart are a comment, so that kubectl accepts the output."""
     for change in planned:
         if change.comment:
@@ -272,63 +276,3 @@ def _print_for_git(planned: Sequence[Change]) -> None:
             sys.stdout.write("# Add to the values of Pullback's chart:\n" + textwrap.indent(values, "#   "))
     manifests = [one.manifest for one in planned if one.manifest is not None]
     sys.stdout.write(yaml_writer.dump_all(manifests, explicit_start=True, sort_keys=False, width=1000))
-
-
-def run_unprotect(options: argparse.Namespace) -> int:
-    settings, selection = _read_selection(options)
-    if options.uninstall and (selection.name or selection.namespace or options.output):
-        raise errors.ConfigurationError("--uninstall needs --all, without a namespace or -o")
-    if options.uninstall:
-        return asyncio.run(uninstall.run(settings, _daemon(options)))
-    return asyncio.run(_unprotect(settings, selection, options))
-
-
-async def _read_widest(settings: Settings, client: KubernetesClient, namespace: str | None) -> tuple[ClusterView, bool]:
-    """All watched namespaces if the user may read them, else only ``namespace``. Also returns which it was."""
-    if namespace and (watched := settings.kubernetes.namespaces):
-        settings = cluster.with_namespaces(settings, sorted({*watched, namespace}))
-    refused: list[Resource] = []
-    try:
-        view = await cluster.read_cluster(settings, client, on_refusal=refused.append)
-        if not (refused and namespace):
-            return view, not refused
-    except errors.Rejected:
-        if not namespace:
-            raise
-    return await cluster.read_cluster(cluster.with_namespaces(settings, [namespace]), client), False
-
-
-async def _unprotect(settings: Settings, selection: Selection, options: argparse.Namespace) -> int:
-    async with cluster.connect(settings) as client:
-        installation = await _find_installation(client, options)
-        scope = settings if installation is None else installation.settings
-        view, is_complete = await _read_widest(scope, client, selection.namespace)
-        store = view.store
-        known = {one.ref for one in store.canaries()} | (installation.protected if installation else set())
-        known |= service_marks.list_marked(store)
-        named = (ref for ref in known if selection.includes(ref) or selection.finds(store, ref))
-        selected = service_marks.add_other_names(store, named)
-        if selection.name and not selected:
-            raise cluster.no_canary(CanaryRef(selection.namespace or "", selection.name))
-
-        def is_selected(ref: CanaryRef) -> bool:
-            return selection.includes(ref) or ref in selected
-
-        planned = await removal.plan(client, view, installation, _daemon(options), is_selected, is_complete=is_complete)
-        if options.output:
-            _print_for_git(planned.changes)
-            return 0
-        if not await _apply(planned.changes, "unprotect", options):
-            return 1
-        if installation is not None:
-            await installation.mark(selected, is_protected=False)
-    if planned.unfinished:
-        terminal.print_text(
-            "\n  ".join(["Pullback is still needed. Run this command again afterwards:", *planned.unfinished])
-        )
-        return 1
-    if installation is not None:
-        terminal.print_text("While Pullback watches a namespace, an alert that reaches it still sets a canary to 0%.")
-    subject = f"{selection.namespace}/{selection.name}" if selection.name else "Each canary"
-    terminal.print_text(f"{subject} can be released without Pullback")
-    return 0

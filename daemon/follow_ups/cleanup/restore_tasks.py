@@ -1,12 +1,15 @@
-"""Leader tasks that restore Services and field ownership after a rollback."""
+"""Leader tasks that restore Services, borrowed fields and field ownership after a rollback."""
 
 import asyncio
 
 from daemon.cluster.leader.election import Leadership
-from daemon.model.canary import CanaryRef
+from daemon.model import loans
+from daemon.model.canary import Canary, CanaryRef
+from daemon.model.loans import Loan
 from daemon.model.rollback import ConditionType, Rollback
 from daemon.model.route import Route, RouteRef
 from daemon.rollback.context import Task, TaskContext
+from daemon.traffic.controllers.progress_deadline import has_orphaned_deadline
 
 _QUIET_SECONDS = 1.0
 """Before fields are released. If another client raises the canary's weight again, Pullback writes them again."""
@@ -91,6 +94,35 @@ class OrphanedRedirectTask(Task):
 
 def _has_fallback(record: Rollback) -> bool:
     return any(condition.type is ConditionType.FALLBACK_APPLIED for condition in record.conditions)
+
+
+class LoanTask(Task):
+    """Gives back the fields of a canary's object that no rollback needs, and finishes interrupted hand-overs."""
+
+    name = "loans"
+
+    def concerns(self, ref: CanaryRef) -> bool:
+        canary = self._store.canary(ref)
+        return canary is not None and (canary.awaits_hand_over or bool(self._find_ended(canary)))
+
+    async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        # The process that has borrowed a field usually hands it over itself.
+        await asyncio.sleep(_QUIET_SECONDS)
+        if self.concerns(ref):
+            await self._live.read(ref)
+        if self.concerns(ref) and (canary := self._store.canary(ref)) is not None:
+            leadership.check()
+            await self._store.put_answer(self._canaries.give_back(canary, *self._find_ended(canary)))
+        return None
+
+    def _find_ended(self, canary: Canary) -> list[Loan]:
+        ended = []
+        if has_orphaned_deadline(canary, self._store.records(canary.ref)):
+            ended.append(loans.DEADLINE)
+        is_window_free = loans.ROLLBACK_WINDOW in canary.borrowed and not canary.abort_requested
+        if is_window_free and self._snapshots.active_rollback(canary, self._states.get(canary.ref)) is None:
+            ended.append(loans.ROLLBACK_WINDOW)
+        return ended
 
 
 class FieldReleaseTask(Task):

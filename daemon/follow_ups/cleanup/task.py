@@ -21,12 +21,6 @@ from daemon.model.route import Route, describe_needed_pods
 from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.zero_proof import describe_paths_to_pods
 from daemon.traffic.controllers import cleanup_steps, early_pass
-from daemon.traffic.controllers.progress_deadline import (
-    SHORT_DEADLINE_SECONDS,
-    RestoreDeadline,
-    ShortenDeadline,
-    plan_orphan_restore,
-)
 from daemon.util import errors
 
 _MAX_PROBLEM_CHARACTERS = 500
@@ -56,23 +50,24 @@ class CleanupTask(Task):
         """Since when the workload of a failed canary has replicas."""
         self._without_evidence_since: dict[str, float] = {}
         """By the uid of the record, as time of the event loop."""
-        self._without_paused_autoscalers: set[CanaryRef] = set()
-        """Canaries for which an earlier call has found no paused autoscaler without a record."""
+        self._without_paused_autoscalers: dict[CanaryRef, str] = {}
+        """The revision at which an earlier call has found no paused autoscaler without a record.
+
+        Each revision needs a new search, because a person can have applied a copy of a paused autoscaler since.
+        """
 
     def _forget_if_deleted(self, ref: CanaryRef) -> None:
         """The leader calls ``concerns`` after a change, or else ``work`` again."""
         if self._store.canary(ref) is None:
             self._replicas_since.pop(ref, None)
-            self._without_paused_autoscalers.discard(ref)
+            self._without_paused_autoscalers.pop(ref, None)
 
     def concerns(self, ref: CanaryRef) -> bool:
         self._forget_if_deleted(ref)
         records = self._store.records(ref)
         if any(self._is_open(record) for record in self._find_records(ref)):
             return True
-        if self._can_have_forgotten_autoscalers(ref, records) or self._plan_interval(ref) is not None:
-            return True
-        return plan_orphan_restore(self._store.canary(ref), records) is not None
+        return self._can_have_forgotten_autoscalers(ref, records) or self._plan_interval(ref) is not None
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         self._forget_if_deleted(ref)
@@ -89,12 +84,12 @@ class CleanupTask(Task):
                 failure = failure or error
         if (change := self._plan_interval(ref)) is not None:
             leadership.check()
-            await self._store.put_answer(self._canaries.set_interval(change.canary, change.interval))
+            await self._change_field(ref, change)
         if failure is not None:
             raise failure
         return min((seconds for seconds in waits if seconds is not None), default=None)
 
-    def _plan_interval(self, ref: CanaryRef) -> early_pass.SetInterval | None:
+    def _plan_interval(self, ref: CanaryRef) -> steps.Borrow | steps.GiveBack | None:
         if (canary := self._store.canary(ref)) is None:
             return None
         active = (record for record in self._store.records(ref) if record.is_active and self._is_open(record))
@@ -109,24 +104,21 @@ class CleanupTask(Task):
             return False
         if any(one.finish is not None and one.revision == canary.revision for one in self._store.revisions(ref)):
             # The end of a release pauses them until the next revision.
-            self._without_paused_autoscalers.discard(ref)
+            self._without_paused_autoscalers.pop(ref, None)
             return False
-        return not any(map(policy.has_paused_autoscalers, records)) and ref not in self._without_paused_autoscalers
+        is_searched = self._without_paused_autoscalers.get(ref) == canary.revision
+        return not (is_searched or any(map(policy.has_paused_autoscalers, records)))
 
     async def _restore_without_record(self, ref: CanaryRef, leadership: Leadership) -> None:
         canary, records = self._store.canary(ref), self._store.records(ref)
         if any(map(policy.has_paused_autoscalers, records)):
-            self._without_paused_autoscalers.discard(ref)
-        step = plan_orphan_restore(canary, records)
-        if step is not None:
-            leadership.check()
-            await self._store.put_answer(self._canaries.restore_deadline(ref, step.found, step.original))
+            self._without_paused_autoscalers.pop(ref, None)
         workload = self._find_workload(canary)
-        if workload is not None and self._can_have_forgotten_autoscalers(ref, records):
+        if canary is not None and workload is not None and self._can_have_forgotten_autoscalers(ref, records):
             for autoscaler in await self._workloads.list_paused_autoscalers(workload):
                 leadership.check()
                 await self._workloads.restore_autoscaler(ref, autoscaler)
-            self._without_paused_autoscalers.add(ref)
+            self._without_paused_autoscalers[ref] = canary.revision
 
     # -- one record
 
@@ -250,11 +242,8 @@ class CleanupTask(Task):
                 return
             case cleanup_steps.RecordCleanup(cleanup):
                 await self._update(record, cleanup)
-            case ShortenDeadline(original):
-                ref, seconds = record.canary, SHORT_DEADLINE_SECONDS
-                await self._store.put_answer(self._canaries.shorten_deadline(ref, original, seconds))
-            case RestoreDeadline(found, original):
-                await self._store.put_answer(self._canaries.restore_deadline(record.canary, found, original))
+            case steps.Borrow() | steps.GiveBack():
+                await self._change_field(record.canary, step)
             case cleanup_steps.PauseAutoscalers(autoscalers):
                 await self._pause_autoscalers(record, autoscalers, leadership)
             case cleanup_steps.ResumeAutoscalers(autoscalers):
@@ -269,6 +258,11 @@ class CleanupTask(Task):
                 await self._update(record, dataclasses.replace(_cleanup(record), scaled_from=0))
             case _:
                 assert_never(step)
+
+    async def _change_field(self, ref: CanaryRef, step: steps.Borrow | steps.GiveBack) -> None:
+        if (canary := self._store.canary(ref)) is not None:
+            change = self._canaries.borrow if isinstance(step, steps.Borrow) else self._canaries.give_back
+            await self._store.put_answer(change(canary, step.loan))
 
     async def _scale_to_zero(self, record: Rollback, workload: Workload, ends: str, leadership: Leadership) -> None:
         saved = dataclasses.replace(_cleanup(record), scaled_from=workload.replicas)
@@ -288,7 +282,7 @@ class CleanupTask(Task):
     async def _pause_autoscalers(
         self, record: Rollback, autoscalers: tuple[PausedAutoscaler, ...], leadership: Leadership
     ) -> None:
-        self._without_paused_autoscalers.discard(record.canary)
+        self._without_paused_autoscalers.pop(record.canary, None)
         cleanup = _cleanup(record)
         saved = {(one.kind, one.namespace, one.name) for one in cleanup.autoscalers if one.restored_at is None}
         new = tuple(one for one in autoscalers if (one.kind, one.namespace, one.name) not in saved)

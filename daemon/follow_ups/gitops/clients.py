@@ -1,13 +1,13 @@
 """Suspends GitOps objects: ``Application`` of Argo CD, ``Kustomization`` and ``HelmRelease`` of Flux."""
 
 import json
-from typing import Any
 
+from daemon.kubernetes.borrowing.borrower import Borrower, Plan
+from daemon.kubernetes.borrowing.edit import Edit
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.gitops.objects import RESOURCES, SUSPENDED, read_state
+from daemon.kubernetes.gitops.objects import RESOURCES, SUSPENDED, find_loan, read_state
 from daemon.migrations.annotations import write_annotation
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension
-from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
@@ -31,34 +31,25 @@ class GitOpsClient:
         return read_state(owner, document, route)
 
     async def suspend(self, state: GitOpsState, suspension: Suspension) -> None:
-        suspended_value = state.owner.kind is not FollowUpKind.APPLICATION
-        await self._write(state, suspension, json.dumps(suspended_value))
+        await self._write(state, suspension, lambda edit: edit.borrow(find_loan(state.owner)))
 
     async def update_holders(self, state: GitOpsState, suspension: Suspension) -> None:
-        await self._write(state, suspension, None)
+        await self._write(state, suspension, lambda edit: edit.keep(find_loan(state.owner)))
 
-    async def resume(self, state: GitOpsState, original: str | None) -> None:
-        await self._write(state, None, original)
+    async def resume(self, state: GitOpsState) -> None:
+        await self._write(state, None, lambda edit: edit.give_back(find_loan(state.owner)))
 
-    async def _write(self, state: GitOpsState, suspension: Suspension | None, field: str | None) -> None:
-        """``field`` is the new value of the suspending field as JSON. None does not change it."""
-        annotation = None if suspension is None else json.dumps(
-            {"original": json.loads(suspension.original), "holders": list(suspension.holders)}
-        )  # fmt: skip
-        body: dict[str, Any] = {
-            "metadata": {
-                "resourceVersion": state.resource_version,
-                "annotations": write_annotation(SUSPENDED, annotation),
-            }
-        }
-        if field is not None:
-            value, is_application = json.loads(field), state.owner.kind is FollowUpKind.APPLICATION
-            body["spec"] = {"syncPolicy": {"automated": {"selfHeal": value}}} if is_application else {"suspend": value}
-        owner, resource = state.owner, RESOURCES[state.owner.kind]
+    async def _write(self, state: GitOpsState, suspension: Suspension | None, change_field: Plan) -> None:
+        holders = None if suspension is None else json.dumps({"holders": suspension.holders})
+
+        def plan(edit: Edit) -> None:
+            change_field(edit)
+            edit.annotate(write_annotation(SUSPENDED, holders))
+
+        owner = state.owner
+        borrower = Borrower(self._client, _ACTOR, RESOURCES[owner.kind], namespace=owner.namespace, name=owner.name)
         try:
-            await self._client.merge(_ACTOR, resource, owner.namespace, owner.name, body)
-            if suspension is None:
-                await self._client.release_fields(_ACTOR, resource, owner.namespace, owner.name)
+            await borrower.change(plan, state.resource_version)
         except errors.Rejected as error:
             raise _explain_missing_role(error, owner) from error
 

@@ -142,7 +142,7 @@ def plan_resumption(state: GitOpsState | None, ended: tuple[str, ...]) -> Resume
     removed = set(ended)
     if state is None or state.suspension is None or removed.isdisjoint(state.suspension.holders):
         return None
-    if state.is_reconciling:
+    if state.is_reconciling or state.is_suspended_by_team:
         return Resume(None)
     left = tuple(holder for holder in state.suspension.holders if holder not in removed)
     return KeepSuspended(replace(state.suspension, holders=left)) if left else Resume(state.suspension.original)
@@ -244,6 +244,8 @@ def after_resumption(
             result, detail = FollowUpState.FAILED, _describe_lost_suspension(owner)
         case Resume(str()):
             result, detail = FollowUpState.DONE, f"{owner} is resumed"
+        case Resume() if state is not None and state.is_suspended_by_team:
+            result, detail = FollowUpState.DONE, f"{owner} stays suspended, because another client has suspended it too"
         case Resume():
             result, detail = FollowUpState.DONE, f"another client has already resumed {owner}"
         case KeepSuspended(suspension):

@@ -52,8 +52,8 @@ class GitOpsOwners(Protocol):
         """Changes only the saved state. Raises Conflict if the object has changed."""
         ...
 
-    async def resume(self, state: GitOpsState, original: str | None) -> None:
-        """Removes the saved state, and restores ``original`` unless it is ``None``. Raises Conflict."""
+    async def resume(self, state: GitOpsState) -> None:
+        """Removes the saved state, and gives the field back. Raises Conflict."""
         ...
 
 
@@ -310,7 +310,7 @@ async def write_resumption(
     if isinstance(step, policy.KeepSuspended):
         await owners.update_holders(state, step.suspension)
     else:
-        await owners.resume(state, step.original)
+        await owners.resume(state)
 
 
 def _replace_entry(record: Rollback, entry: FollowUp) -> StatusPatch:

@@ -7,7 +7,7 @@ import datetime
 from collections.abc import Sequence
 from typing import Any
 
-from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, release_own_fields, update_known
+from daemon.kubernetes.adapter import CanaryReader, History, Json, SubsetLookup, update_known
 from daemon.kubernetes.argo_rollouts import argo_steps
 from daemon.kubernetes.argo_rollouts.rollout import (
     ReplicaSet,
@@ -18,25 +18,23 @@ from daemon.kubernetes.argo_rollouts.rollout import (
     read_control_fields,
     read_replica_set,
 )
+from daemon.kubernetes.borrowing.borrower import Borrower
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.workloads import deployments
 from daemon.kubernetes.workloads.deployments import read_max_unavailable
 from daemon.kubernetes.workloads.pod_templates import list_templates
-from daemon.model import annotations
+from daemon.model import annotations, loans
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.resources import DEPLOYMENT, DEPLOYMENTS, ROLLOUT_REPLICA_SETS, ROLLOUTS, SERVICES, Resource
 from daemon.model.revision import PodTemplate, RevertState
 from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import PatchOperation
 from daemon.model.version import template_hash
-from daemon.traffic.controllers.kinds.argo_rollouts import END_ROLLBACK_WINDOW, must_switch_service, select_stable
+from daemon.traffic.controllers.kinds.argo_rollouts import must_switch_service, select_stable
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
 from daemon.util.parsing.lenient import field_text, mapping
 
-REQUEST_REPEATED = "pullback.dev/request-repeated"
-"""Makes Argo Rollouts read the Rollout again. After each pass it overwrites its cache with its own last write, and so
-misses a request that has arrived in between."""
 _PASS_SECONDS = 0.2
 """The usual time in which Argo Rollouts ends a pass."""
 _PAUSE_ANNOTATIONS = (
@@ -146,28 +144,38 @@ class ArgoRolloutsAdapter:
     async def restrain(self, canary: Canary, enforcement: Enforcement) -> Json:
         """A pause is first, so that Argo Rollouts does not leave the step again. Its end is last."""
         version = canary.resource_version
+        borrower = self._find_borrower(canary)
         if enforcement.is_paused:
-            # During an analysis, Argo Rollouts writes the status often. A pause alone only restricts, so it needs no
-            # precondition (invariant 17).
+            # During an analysis, Argo Rollouts writes the status often. A pause alone only restricts, so it may follow
+            # any version (invariant 17).
             expected = version if enforcement.step is not None else ""
-            version = await self._change(canary, expected, {"spec": {"paused": True}})
+            paused = await borrower.write(lambda edit: edit.borrow(loans.PAUSE), expected)
+            version = paused["metadata"]["resourceVersion"]
         if enforcement.step is not None:
             status = argo_steps.write_step(enforcement.step, canary.progress.other_pauses if canary.progress else ())
-            version = await self._change(canary, version, {"status": status})
+            version = await self._write_status(canary, version, status)
         if enforcement.is_paused is False:
-            version = await self._change(canary, version, {"spec": {"paused": None}})
+            resumed = await borrower.write(lambda edit: edit.give_back(loans.PAUSE), version)
+            version = resumed["metadata"]["resourceVersion"]
         await asyncio.sleep(_PASS_SECONDS)
         document = await self._repeat(canary, version)
-        if enforcement.is_paused:
-            await release_own_fields(self._client, self._actor, ROLLOUTS, canary.ref)
+        if enforcement.held_at is None or enforcement.held_at.step is None:
+            document = await self._repeat(canary, None)  # a hold that has ended leaves nothing behind
+        if enforcement.is_paused is not None:
+            # The write is complete, so an error must not repeat it. The leader finishes the hand-over.
+            with contextlib.suppress(errors.ExternalError):
+                document = await borrower.hand_over(document)
         return document
 
-    async def _change(self, canary: Canary, version: str, body: Json) -> str:
+    def _find_borrower(self, canary: Canary) -> Borrower:
+        return Borrower(self._client, self._actor, ROLLOUTS, namespace=canary.ref.namespace, name=canary.ref.name)
+
+    async def _write_status(self, canary: Canary, version: str, status: Json) -> str:
         """Returns the next resource version."""
-        guarded = {"metadata": {"resourceVersion": version}, **body} if version else body
+        guarded = {"metadata": {"resourceVersion": version}, "status": status} if version else {"status": status}
         request = self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, guarded
         try:
-            document = await self._client.merge(*request, subresource="status" if "status" in body else "")
+            document = await self._client.merge(*request, subresource="status")
         except errors.NotFound:
             document = await self._client.merge(*request)
         return str(document["metadata"]["resourceVersion"])
@@ -189,7 +197,7 @@ class ArgoRolloutsAdapter:
 
     async def _end_rollback_window(self, canary: Canary) -> None:
         try:
-            await self._merge(canary, END_ROLLBACK_WINDOW)
+            await self._find_borrower(canary).write(lambda edit: edit.borrow(loans.ROLLBACK_WINDOW))
         except errors.Rejected as error:
             raise errors.Rejected(
                 f"Argo Rollouts undoes each abort until rollbackWindow is removed: {error}"
@@ -271,8 +279,8 @@ class ArgoRolloutsAdapter:
         is_paused = canary.paused or document["spec"].get("paused")
         return await self._merge(canary, _END_PAUSE) if is_paused else document
 
-    async def _repeat(self, canary: Canary, value: str) -> Json:
-        return await self._merge(canary, {"metadata": {"annotations": {REQUEST_REPEATED: value}}})
+    async def _repeat(self, canary: Canary, value: str | None) -> Json:
+        return await self._merge(canary, {"metadata": {"annotations": {annotations.REQUEST_REPEATED: value}}})
 
     async def _merge(self, canary: Canary, body: Json) -> dict[str, Any]:
         return await self._client.merge(self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, body)

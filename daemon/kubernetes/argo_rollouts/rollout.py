@@ -7,16 +7,16 @@ run. So the pods of each version come from its ReplicaSet. Without it, they are 
 import dataclasses
 import datetime
 from collections.abc import Mapping
-from typing import TypedDict
 
 from daemon.kubernetes import controller_clock
 from daemon.kubernetes.adapter import Json, SubsetLookup
 from daemon.kubernetes.argo_rollouts import argo_steps, argo_traffic, rollout_failure
 from daemon.kubernetes.argo_rollouts.analysis_runs import read_analysis
 from daemon.kubernetes.argo_rollouts.argo_traffic import read_count
+from daemon.kubernetes.borrowing import marks
 from daemon.kubernetes.object_parser import object_parser
 from daemon.kubernetes.workloads import deployments
-from daemon.model import annotations
+from daemon.model import annotations, loans
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Workload
 from daemon.model.controller_failure import ControllerFailure
 from daemon.model.resources import DEPLOYMENT, FIELD_MANAGER, ROLLOUT_REVISION_LABEL, ROLLOUTS, ObjectKind
@@ -63,7 +63,7 @@ class ReplicaSet:
     """An earlier release has had the same pod template."""
 
 
-class ControlFields(TypedDict):
+class ControlFields(marks.LoanFields):
     """The fields of ``Canary`` that an abort or a pause changes."""
 
     abort_requested: bool
@@ -86,6 +86,7 @@ def parse_rollout(document: Json) -> Rollout | None:
     changed_at = _read_completion_change(document, is_completed=revision == stable)
     # The first pod template is stable without a release, so it has no promotion, no bake and nothing to revert to.
     is_first = revision == stable != "" and mapping(metadata.get("annotations")).get(REVISION_NUMBER) == "1"
+    control = read_control_fields(document)
     canary = Canary(
         ref=CanaryRef(metadata.get("namespace", ""), name),
         uid=str(metadata.get("uid", "")),
@@ -109,11 +110,11 @@ def parse_rollout(document: Json) -> Rollout | None:
         dynamic_stable_scale=bool(strategy.get("dynamicStableScale")),
         own_workload=read_workload(document),
         added_pod_labels=_read_added_labels(strategy or blue_green),
-        progress=argo_steps.read_progress(document, has_own_pause=_has_own_pause(document)),
+        progress=argo_steps.read_progress(document, has_own_pause=loans.PAUSE in control["borrowed"]),
         analysis=read_analysis(status),
         failure=_read_failure(document, spec, status),
         is_promoted_without_users=not (is_canary or blue_green.get("postPromotionAnalysis")),
-        **read_control_fields(document),
+        **control,
         labels=string_map(metadata.get("labels")),
         **annotations.read(mapping(metadata.get("annotations"))),
     )
@@ -210,13 +211,15 @@ def read_replica_set(document: Json) -> ReplicaSet | None:
 
 
 def read_control_fields(document: Json) -> ControlFields:
-    """``managedFields`` shows whose pause or abort it is: the client that changes a field owns it."""
+    """``managedFields`` shows whose abort it is: the client that changes a field owns it."""
     is_paused = bool(mapping(document.get("spec")).get("paused"))
     is_aborted = bool(mapping(document.get("status")).get("abort"))
+    of_marks = marks.read_fields(document, KIND)
     return {
+        **of_marks,
         "abort_requested": is_aborted,
         "paused_in_controller": is_paused,
-        "paused_by_other_client": is_paused and bool(_find_owners(document, "spec", "paused") - {FIELD_MANAGER}),
+        "paused_by_other_client": is_paused and loans.PAUSE not in of_marks["borrowed"],
         "is_own_abort": is_aborted and FIELD_MANAGER in _find_owners(document, "status", "abort"),
     }
 
@@ -225,13 +228,6 @@ def _read_failure(document: Json, spec: Json, status: Json) -> ControllerFailure
     if status.get("phase") != "Degraded":
         return None
     return rollout_failure.read_failure(spec, status, _find_owners(document, "status", "abort"))
-
-
-def _has_own_pause(document: Json) -> bool:
-    """Pullback gives up the ownership of ``spec.paused``, so a pause without an owner is its own."""
-    metadata, fields = document["metadata"], read_control_fields(document)
-    is_known = bool(metadata.get("managedFields")) or annotations.HELD_AT in mapping(metadata.get("annotations"))
-    return is_known and fields["paused_in_controller"] and not fields["paused_by_other_client"]
 
 
 def _is_scaling(rollout: Rollout, current: ReplicaSet | None, stable: ReplicaSet | None, *, is_routed: bool) -> bool:

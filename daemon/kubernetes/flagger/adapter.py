@@ -2,33 +2,27 @@
 
 import datetime
 import shlex
-from collections.abc import Mapping
-from typing import Any
 
-from daemon.kubernetes.adapter import CanaryReader, History, Json, ObjectReader, SubsetLookup, release_own_fields
+from daemon.kubernetes.adapter import CanaryReader, History, Json, ObjectReader, SubsetLookup
+from daemon.kubernetes.borrowing.edit import Edit
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger.canary import (
     ANALYSIS_SKIPPED,
-    SKIP_ANALYSIS_FIELDS,
     read_canary,
-    read_suspension,
     write_skipped_analysis,
 )
-from daemon.kubernetes.flagger.writer import plan_suspension
+from daemon.kubernetes.flagger.writer import FlaggerWriter, plan_suspension
 from daemon.kubernetes.workloads import deployments
 from daemon.kubernetes.workloads.deployments import read_max_unavailable
 from daemon.kubernetes.workloads.pod_templates import list_templates
+from daemon.model import loans
 from daemon.model.canary import Canary, SkippedAnalysis
 from daemon.model.resources import CANARIES, DEPLOYMENT, DEPLOYMENTS, Resource
 from daemon.model.revision import RevertState
 from daemon.model.rollout_steps import Enforcement
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
-from daemon.util.parsing.lenient import at, mapping
-
-_SKIPPING = {"skipAnalysis": True, "suspend": False}
-"""The interval stays. After a change of it, Flagger can run two passes at once. If both promote, the second copies the
-0 replicas of the canary to the primary."""
+from daemon.util.parsing.lenient import at
 
 
 class FlaggerAdapter:
@@ -37,6 +31,7 @@ class FlaggerAdapter:
     def __init__(self, client: KubernetesClient, actor: Actor) -> None:
         self._client = client
         self._actor = actor
+        self._writer = FlaggerWriter(client, lambda _: actor)
 
     @staticmethod
     def create_reader(_find_subsets: SubsetLookup) -> CanaryReader:
@@ -96,48 +91,29 @@ class FlaggerAdapter:
         return target, await self._client.get(DEPLOYMENTS, canary.workload_namespace, canary.stable_workload)
 
     async def skip_analysis(self, canary: Canary, template_hash: str, now: datetime.datetime) -> Canary:
-        document = await self._client.get(CANARIES, canary.ref.namespace, canary.ref.name)
-        if read_suspension(document) is not None:
-            # Otherwise the revert would take it for the team's, and bring it back at its end.
-            ref, lifted = canary.ref, plan_suspension(document, None).as_json(document)
-            document = await self._client.merge(self._actor, CANARIES, ref.namespace, ref.name, lifted)
-        previous = read_canary(document).analysis_skipped
-        current = _read_analysis_fields(document)
-        changes = {name: value for name, value in _SKIPPING.items() if bool(current.get(name)) != value}
-        originals = {name: current.get(name) for name in changes} | dict(previous.originals if previous else ())
-        skipped = SkippedAnalysis(template_hash, now, tuple(sorted(originals.items())))
-        return await self._write_analysis_fields(canary, document, changes, write_skipped_analysis(skipped))
+        """The interval stays. After a change of it, Flagger can run two passes at once. If both promote, the second
+        copies the 0 replicas of the canary to the primary."""
+
+        def plan(edit: Edit) -> None:
+            plan_suspension(edit, None)
+            if at(edit.document, *loans.RESUME.path):
+                edit.borrow(loans.RESUME)
+            plan_skip(edit, SkippedAnalysis(template_hash, now))
+
+        return await self._writer.change(canary.ref, plan)
 
     async def restore_analysis(self, canary: Canary) -> Canary:
-        document = await self._client.get(CANARIES, canary.ref.namespace, canary.ref.name)
-        skipped = read_canary(document).analysis_skipped
-        if skipped is None:
-            return read_canary(document)
-        current = _read_analysis_fields(document)
-        changes = {
-            name: value for name, value in skipped.originals
-            if current.get(name) == SKIP_ANALYSIS_FIELDS[name]
-        }  # fmt: skip
-        restored = await self._write_analysis_fields(canary, document, changes, None)
-        await release_own_fields(self._client, self._actor, CANARIES, canary.ref)
-        return restored
+        def plan(edit: Edit) -> None:
+            if read_canary(edit.stored).analysis_skipped is not None:
+                # A stored revert of 0.11.0 has also shortened the interval.
+                edit.give_back(loans.SKIP_ANALYSIS, loans.RESUME, loans.INTERVAL)
+                edit.annotate({ANALYSIS_SKIPPED: None})
 
-    async def _write_analysis_fields(
-        self, canary: Canary, document: Mapping[str, Any], fields: Mapping[str, Any], annotation: str | None
-    ) -> Canary:
-        spec = {name: value for name, value in fields.items() if name != "interval"}
-        if "interval" in fields:
-            spec["analysis"] = {"interval": fields["interval"]}
-        metadata = {
-            "resourceVersion": document["metadata"].get("resourceVersion"),
-            "annotations": {ANALYSIS_SKIPPED: annotation},
-        }
-        body, ref = {"metadata": metadata, "spec": spec}, canary.ref
-        updated = await self._client.merge(self._actor, CANARIES, ref.namespace, ref.name, body)
-        return read_canary(updated)
+        return await self._writer.change(canary.ref, plan)
 
 
-def _read_analysis_fields(document: Mapping[str, Any]) -> dict[str, Any]:
-    """The fields that ``restore_analysis`` can change, with the names of ``flagger.SKIP_ANALYSIS_FIELDS``."""
-    spec = mapping(document.get("spec"))
-    return {**spec, "interval": at(spec, "analysis", "interval")}
+def plan_skip(edit: Edit, skipped: SkippedAnalysis) -> None:
+    """Lets Flagger promote one pod template without an analysis."""
+    edit.keep(loans.RESUME, loans.INTERVAL)
+    edit.borrow(loans.SKIP_ANALYSIS)
+    edit.annotate({ANALYSIS_SKIPPED: write_skipped_analysis(skipped)})

@@ -1,45 +1,27 @@
 """Parses Flagger's ``Canary`` objects, and creates the webhooks for them."""
 
-import dataclasses
 import datetime
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from typing import Any
 
 from daemon.kubernetes import controller_clock, managed_fields
+from daemon.kubernetes.borrowing import marks
 from daemon.kubernetes.flagger.tracked_configs import hash_configs
 from daemon.kubernetes.object_parser import object_parser
-from daemon.migrations.annotations import read_annotation
 from daemon.model import annotations as model_annotations
-from daemon.model import suspension, webhook_copy
+from daemon.model import loans, suspension, webhook_copy
 from daemon.model.analysis import ControllerAnalysis, TeamWebhook, describe_failures
-from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SavedDeadline, SkippedAnalysis
+from daemon.model.canary import Canary, CanaryPhase, CanaryRef, SkippedAnalysis
 from daemon.model.controller_failure import ControllerFailure, FailureKind
 from daemon.model.gate import WebhookType, find_short_webhook
-from daemon.model.resources import FIELD_MANAGER
-from daemon.model.suspension import Suspension, Switch
+from daemon.model.loans import Loan
+from daemon.model.resources import CANARIES
 from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import at, field_text, mapping, sequence, string_map
 
-SAVED_DEADLINE = "pullback.dev/saved-progress-deadline"
-"""``spec.progressDeadlineSeconds`` before Pullback shortened it. ``ABSENT`` if it was not set."""
-ABSENT = "none"
-
 ANALYSIS_SKIPPED = "pullback.dev/analysis-skipped"
-"""JSON of ``SkippedAnalysis``: the fields of ``spec`` before a revert changed them."""
-
-SKIP_ANALYSIS_FIELDS: Mapping[str, str | bool] = {"skipAnalysis": True, "interval": "10s", "suspend": False}
-"""The fields that the annotation ``ANALYSIS_SKIPPED`` can name, with the values that they have during the revert.
-
-Only a stored revert of 0.11.0 or earlier names ``spec.analysis.interval``. The others are fields of ``spec``."""
-
-SWITCHED: Mapping[Switch, int] = {Switch.SUSPEND: True, Switch.READY_THRESHOLD: 200}
-"""The values with which Pullback suspends Flagger. With 200%, a single pod is not enough either."""
-_SWITCH_PATHS = {
-    Switch.SUSPEND: ("spec", "suspend"),
-    Switch.READY_THRESHOLD: ("spec", "analysis", "canaryReadyThreshold"),
-}
-WEBHOOKS_PATH = ("spec", "analysis", "webhooks")
+"""JSON of ``SkippedAnalysis``."""
 
 FAILING_CHECKS = 1_000_000_000
 """Pullback adds this to ``status.failedChecks`` to make Flagger fail a release. The rest is Flagger's own count."""
@@ -77,7 +59,6 @@ _CHECKSUM_START = 0x6C69F207
 ``{TrackedConfigs:(*map[string]string)``. go-spew prints this for ``%#v`` before the values that Flagger hashes."""
 _SAFE_DIGITS = str.maketrans("0123456789", "456789bcdf")
 """``rand.SafeEncodeString`` of Kubernetes for decimal digits."""
-_MAX_DEADLINE_DIGITS = 9
 _DEFAULT_WEBHOOK_SECONDS = 10.0
 _PHASES = {phase.value: phase for phase in CanaryPhase}
 
@@ -116,8 +97,6 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         deleting=bool(metadata.get("deletionTimestamp")),
         resource_version=str(metadata.get("resourceVersion", "")),
         progress_deadline=_read_integer(spec.get("progressDeadlineSeconds")),
-        saved_progress_deadline=_read_saved_deadline(annotations),
-        analysis_skipped=_read_skipped_analysis(annotations),
         skips_analysis=bool(spec.get("skipAnalysis") or analysis.get("skipAnalysis")),
         analysis_interval=field_text(analysis, "interval"),
         weight_steps=_read_weight_steps(analysis),
@@ -146,45 +125,31 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
 
 def _read_own_changes(document: Mapping[str, Any]) -> dict[str, Any]:
     """The fields of ``Canary`` that tell Pullback's changes of the object from those of the team."""
-    own, paths = read_suspension(document), (WEBHOOKS_PATH, *_SWITCH_PATHS.values())
-    is_own = own is not None and own.is_in_force and own.switch is Switch.SUSPEND
+    metadata = document["metadata"]
+    annotations = mapping(metadata.get("annotations"))
+    of_marks = marks.read_fields(document, CANARIES.kind)
+    borrowed = of_marks["borrowed"]
+    is_suspended = bool(at(document, *loans.SUSPEND.path))
+    is_owned = is_suspended and marks.is_owned_by_team(document, loans.SUSPEND)
+    copy = annotations.get(webhook_copy.ANNOTATION)
     return {
-        "suspended": bool(read_switch(document, Switch.SUSPEND)) and not is_own,
-        "suspension": own,
-        "declares_suspension": _declares_suspension(document),
-        "webhook_copy": webhook_copy.read(at(document, "metadata", "annotations", webhook_copy.ANNOTATION)),
+        **of_marks,
+        "suspended": is_suspended and loans.SUSPEND not in borrowed,
+        "suspension": suspension.read(annotations.get(suspension.ANNOTATION), borrowed),
+        "declares_suspension": is_owned or marks.is_stated(document, loans.SUSPEND),
+        "analysis_skipped": _read_skipped_analysis(annotations.get(ANALYSIS_SKIPPED), borrowed),
+        "webhook_copy": webhook_copy.read(copy, metadata.get("namespace", ""), metadata["name"]),
         "gitops_tool": managed_fields.find_gitops_tool(document),
-        "owns_settings": any(FIELD_MANAGER in managed_fields.list_owners(document, *path) for path in paths),
         "is_told_to_fail": (_read_integer(at(document, "status", "failedChecks")) or 0) >= FAILING_CHECKS,
         "has_mirror": bool(at(document, "spec", "analysis", "mirror")),
     }
-
-
-def read_suspension(document: Mapping[str, Any]) -> Suspension | None:
-    """A team that applies ``spec.suspend`` during Pullback's suspension takes it over."""
-    own = suspension.read(at(document, "metadata", "annotations", suspension.ANNOTATION))
-    if own is None or own.switch is None:
-        return own
-    is_taken_over = own.switch is Switch.SUSPEND and _declares_suspension(document)
-    is_changed = read_switch(document, own.switch) != SWITCHED[own.switch]
-    return dataclasses.replace(own, is_undone=is_taken_over or is_changed)
-
-
-def read_switch(document: Mapping[str, Any], switch: Switch) -> int | None:
-    return _read_integer(at(document, *_SWITCH_PATHS[switch]))
-
-
-def _declares_suspension(document: Mapping[str, Any]) -> bool:
-    path = _SWITCH_PATHS[Switch.SUSPEND]
-    is_owned = bool(at(document, *path)) and bool(managed_fields.list_owners(document, *path) - {FIELD_MANAGER})
-    return is_owned or bool(at(managed_fields.read_last_applied(document), *path))
 
 
 def list_with_lost_webhooks(document: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """The webhooks of the ``Canary`` in their order, and then those of Pullback that a deployment has removed."""
     canary = read_canary(document)
     lost = canary.webhook_copy.find_lost(canary.own_webhooks) if canary.webhook_copy is not None else []
-    return [*sequence(at(document, *WEBHOOKS_PATH)), *lost]
+    return [*sequence(at(document, *loans.WEBHOOKS.path)), *lost]
 
 
 def _count_failed_checks(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> tuple[int, int]:
@@ -246,42 +211,21 @@ def compute_checksum(status: Mapping[str, Any]) -> str:
 
 def write_skipped_analysis(skipped: SkippedAnalysis) -> str:
     """The value of the annotation ``ANALYSIS_SKIPPED``."""
-    return json.dumps({
-        "templateHash": skipped.template_hash,
-        "since": formats.format_time(skipped.since),
-        "originals": dict(skipped.originals),
-    })  # fmt: skip
+    return json.dumps({"templateHash": skipped.template_hash, "since": formats.format_time(skipped.since)})
 
 
-def _read_skipped_analysis(annotations: Mapping[str, str]) -> SkippedAnalysis | None:
-    """Without a valid original, ``skipAnalysis`` is removed, so that Flagger analyses revisions again."""
-    value = annotations.get(ANALYSIS_SKIPPED)
-    if not value:
+def _read_skipped_analysis(value: str | None, borrowed: Set[Loan]) -> SkippedAnalysis | None:
+    """A loan that the annotation does not explain belongs to no pod template, so the leader gives it back."""
+    if not value and borrowed.isdisjoint({loans.SKIP_ANALYSIS, loans.RESUME}):
         return None
     try:
-        fields = mapping(json.loads(value))
+        fields = mapping(json.loads(value or "{}"))
     except TypeError, ValueError, RecursionError:
         fields = {}
-    originals = fields.get("originals")
-    if not isinstance(originals, dict):
-        originals = {"skipAnalysis": None}
     return SkippedAnalysis(
         template_hash=field_text(fields, "templateHash"),
         since=formats.parse_time(fields.get("since")) or datetime.datetime.fromtimestamp(0, datetime.UTC),
-        originals=tuple(
-            (name, original if isinstance(original, type(SKIP_ANALYSIS_FIELDS[name])) else None)
-            for name, original in sorted(originals.items())
-            if name in SKIP_ANALYSIS_FIELDS
-        ),
     )
-
-
-def _read_saved_deadline(annotations: Mapping[str, str]) -> SavedDeadline | None:
-    value = str(read_annotation(annotations, SAVED_DEADLINE) or "")
-    if value == ABSENT:
-        return SavedDeadline(None)
-    is_valid = formats.is_digits(value) and len(value) <= _MAX_DEADLINE_DIGITS
-    return SavedDeadline(int(value)) if is_valid else None
 
 
 def starts_without_gate(analysis: Mapping[str, Any]) -> bool:

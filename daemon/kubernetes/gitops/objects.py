@@ -5,12 +5,14 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from daemon.kubernetes.borrowing import marks
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.gitops import helm_values, ignore_rules
 from daemon.migrations.annotations import SUSPENSION, read_annotation
-from daemon.model import field_owner
+from daemon.model import field_owner, loans
 from daemon.model.field_owner import FieldOwner, Undo
 from daemon.model.gitops import GitOpsOwner, GitOpsState, Suspension
+from daemon.model.loans import Loan, Mark
 from daemon.model.resources import CONFIG_MAPS, Resource
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
@@ -26,8 +28,7 @@ KUSTOMIZATIONS = Resource("kustomize.toolkit.fluxcd.io", "v1", "kustomizations",
 HELM_RELEASES = Resource("helm.toolkit.fluxcd.io", "v2", "helmreleases", "HelmRelease")
 
 SUSPENDED = "pullback.dev/suspended"
-"""JSON of ``Suspension``, written together with the suspension. It is on the GitOps object, so that the original value
-can be restored even if the ``Rollback`` is deleted."""
+"""JSON with the holders of a suspension. It is on the GitOps object, because a revert has no record."""
 
 ARGOCD_CONFIG = "argocd-cm"
 RESOURCES = {
@@ -144,11 +145,15 @@ def _judge(state: GitOpsState, spec: Mapping[str, Any], document: Mapping[str, A
     return Undo.BY_ITSELF if state.is_reconciling and corrects_drift else Undo.AT_NEXT_SYNC
 
 
+def find_loan(owner: GitOpsOwner) -> Loan:
+    return loans.SELF_HEAL if owner.kind is FollowUpKind.APPLICATION else loans.FLUX_SUSPEND
+
+
 def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef | None) -> GitOpsState:
     """Parses a GitOps object. ``route`` is the route that it may manage."""
     is_application = owner.kind is FollowUpKind.APPLICATION
-    path = "spec.syncPolicy.automated.selfHeal" if is_application else "spec.suspend"
-    managed_field = "/".join(f"f:{part}" for part in path.split("."))
+    loan = find_loan(owner)
+    managed_field = "/".join(f"f:{part}" for part in loan.path)
     fields = kind.read_metadata(owner.kind.value, document, managed_field=managed_field)
     spec = fields["spec"]
     if is_application:
@@ -170,11 +175,12 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
         field=json.dumps(value),
         managed_by=_find_application_set(document),
         lists_route=_has_in_inventory(owner, spec, fields["status"], route) if route is not None else None,
-        suspension=_read_suspension(owner, read_annotation(fields["annotations"], SUSPENDED)),
+        suspension=_read_suspension(read_annotation(fields["annotations"], SUSPENDED), marks.read(document, loan)),
         writer=fields["writers"][0] if fields["writers"] else "",
         corrects_drift=owner.kind is not FollowUpKind.HELM_RELEASE or drift_mode == "enabled",
         parent=_find_parent(owner, fields["annotations"], fields["labels"]) if is_application else "",
         synced_at=formats.parse_time(fields["status"].get("reconciledAt")) if is_synced else None,
+        is_suspended_by_team=not is_reconciling and marks.find_in_force(document, loan) is None,
         is_deploying=_is_deploying(document, fields["status"]),
     )
 
@@ -224,15 +230,13 @@ def _has_in_inventory(owner: GitOpsOwner, spec: Mapping[str, Any], status: Mappi
     return any([one[:2], one[-1]] == [[route.namespace, route.name], route.kind] for one in ids)
 
 
-def _read_suspension(owner: GitOpsOwner, annotation: str | None) -> Suspension | None:
+def _read_suspension(annotation: str | None, mark: Mark | None) -> Suspension | None:
     """An invalid annotation counts as absent, because other people can write it too."""
     fields = mapping(SUSPENSION.upgrade(_decode(annotation or "null")))
     holders = fields.get("holders")
     if not isinstance(holders, list):
         return None
-    # Pullback only suspends an Application if self-healing is on.
-    original = fields.get("original") if owner.kind is not FollowUpKind.APPLICATION else True
-    return Suspension(json.dumps(original if isinstance(original, bool) else None), tuple(map(str, holders)))
+    return Suspension(json.dumps(mark and mark.original), tuple(map(str, holders)))
 
 
 def _decode(value: str) -> Any:

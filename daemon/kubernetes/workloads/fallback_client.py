@@ -1,22 +1,18 @@
 """The fallback for a canary whose route cannot be written: redirects its Service, or removes its pods."""
 
-import json
+import contextlib
 from collections.abc import Mapping
 from typing import Any
 
+from daemon.kubernetes.borrowing.borrower import Borrower
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.workloads import deployments
-from daemon.migrations.annotations import read_annotation, write_annotation
+from daemon.model import loans
 from daemon.model.canary import CanaryRef, Workload
 from daemon.model.resources import SERVICES
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
-from daemon.util.parsing import json_reader
 from daemon.util.parsing.lenient import at, list_mappings, mapping
-
-ORIGINAL_SELECTOR = "pullback.dev/original-selector"
-"""JSON of the selector before the redirect, written together with the new selector. It is on the Service, so that the
-selector can be restored even if the ``Rollback`` is deleted."""
 
 
 class KubernetesFallbackClient:
@@ -34,52 +30,23 @@ class KubernetesFallbackClient:
         difference = _describe_difference(canary_service, stable_service)
         if difference:
             raise errors.Rejected(f"Service {namespace}/{service} cannot be redirected to {stable}: {difference}")
-        # An existing annotation stays: after a repeated redirect the current selector may not be the original one.
-        original = _read_annotation(canary_service) or json.dumps(selector, sort_keys=True)
-        await self._write(canary, canary_service, stable_selector, original)
+        await self._find_borrower(canary, namespace, service).change(
+            lambda edit: edit.borrow(loans.SELECTOR, stable_selector)
+        )
 
     async def restore_service(self, canary: CanaryRef, namespace: str, service: str) -> None:
-        try:
-            document = await self._client.get(SERVICES, namespace, service)
-        except errors.NotFound:
-            return
-        annotation = _read_annotation(document)
-        if not annotation:
-            return
-        try:
-            original = json_reader.loads(annotation)
-        except ValueError:
-            original = None
-        if isinstance(original, dict) and original:
-            await self._write(canary, document, original, None)
-            await self._client.release_fields(Actor(canary.namespace), SERVICES, namespace, service)
+        with contextlib.suppress(errors.NotFound):
+            await self._find_borrower(canary, namespace, service).give_back(loans.SELECTOR)
 
     async def scale_down(self, canary: CanaryRef, workload: Workload) -> None:
         await deployments.scale(self._client, canary, workload, 0)
 
-    async def _write(
-        self, canary: CanaryRef, service: Mapping[str, Any], selector: Mapping[str, Any], annotation: str | None
-    ) -> None:
-        metadata = service["metadata"]
-        # A merge patch keeps the labels that it does not name, so the old ones are set to null.
-        changes = {**dict.fromkeys(_read_selector(service)), **selector}
-        body = {
-            "metadata": {
-                "resourceVersion": metadata.get("resourceVersion"),
-                "annotations": write_annotation(ORIGINAL_SELECTOR, annotation),
-            },
-            "spec": {"selector": changes},
-        }  # fmt: skip
-        namespace = metadata.get("namespace", "")
-        await self._client.merge(Actor(canary.namespace), SERVICES, namespace, metadata["name"], body)
+    def _find_borrower(self, canary: CanaryRef, namespace: str, service: str) -> Borrower:
+        return Borrower(self._client, Actor(canary.namespace), SERVICES, namespace=namespace, name=service)
 
 
 def _read_selector(service: Mapping[str, Any]) -> dict[str, Any]:
     return dict(mapping(at(service, "spec", "selector")))
-
-
-def _read_annotation(service: Mapping[str, Any]) -> str:
-    return str(read_annotation(mapping(service["metadata"].get("annotations")), ORIGINAL_SELECTOR) or "")
 
 
 def _describe_difference(canary_service: Mapping[str, Any], stable_service: Mapping[str, Any]) -> str:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.managed_fields import list_entries, owns, read_last_applied
+from daemon.kubernetes.managed_fields import list_entries, owns, read_last_applied, unite
 from daemon.model.annotations import json_pointer
 from daemon.model.resources import FIELD_MANAGER, Resource
 from daemon.model.route import PatchOperation, Route, RouteRef
@@ -56,30 +56,6 @@ async def to_appliers(
             await conflicts.retry(attempt)
         else:
             await client.release_fields(actor, resource, namespace, name, document=dict(written))
-
-
-async def to_earlier_owners(
-    client: KubernetesClient, actor: Actor, resource: Resource, before: _Json, *path: str
-) -> None:
-    """Gives one field back to the managers that had it ``before`` Pullback's write, and gives up all others."""
-    namespace, name = before["metadata"]["namespace"], before["metadata"]["name"]
-    owners = {_identify(entry) for entry in list_entries(before) if owns(entry, *path)}
-    field: _Json = functools.reduce(lambda inner, part: {f"f:{part}": inner}, reversed(path), {})
-
-    def extend(entry: _Json) -> _Json:
-        return {**entry, "fieldsV1": _unite(entry["fieldsV1"], field)} if _identify(entry) in owners else entry
-
-    async def attempt() -> None:
-        entries = list_entries(await client.get(resource, namespace, name))
-        # An empty list would leave the entries as they are.
-        if others := [extend(entry) for entry in entries if entry.get("manager") != FIELD_MANAGER]:
-            await client.patch(actor, resource, namespace, name, _plan_entries(entries, others))
-
-    await conflicts.retry(attempt)
-
-
-def _identify(entry: _Json) -> tuple[object, ...]:
-    return entry.get("manager"), entry.get("operation"), entry.get("subresource")
 
 
 async def release_route(client: KubernetesClient, resource: Resource, ref: RouteRef, before: Route | None) -> _Json:
@@ -157,7 +133,7 @@ def _transfer(entries: Sequence[_Json], manager: str, select: Callable[[_Json], 
     absent = {**restored[0], "manager": manager, "operation": "Apply", "fieldsV1": {}}
     heir = next((entry for entry in entries if _is_apply(entry) and entry.get("manager") == manager), absent)
     inherited = (select(_without_own(mapping(entry.get("fieldsV1")))) for entry in restored)
-    fields = functools.reduce(_unite, inherited, mapping(heir.get("fieldsV1")))
+    fields = functools.reduce(unite, inherited, mapping(heir.get("fieldsV1")))
     if fields != heir.get("fieldsV1"):
         fields = {**fields, **mark}
     return [{**heir, "fieldsV1": fields}, *(entry for entry in entries if entry is not heir and entry not in own)]
@@ -172,10 +148,6 @@ def _without_own(fields: _Json) -> _Json:
         if not any(part in name for part in _OWN_FIELDS) and not is_emptied:
             kept[name] = remaining
     return kept
-
-
-def _unite(first: _Json, second: _Json) -> _Json:
-    return {name: _unite(first.get(name, {}), second.get(name, {})) for name in {**first, **second}}
 
 
 def _is_apply(entry: _Json) -> bool:

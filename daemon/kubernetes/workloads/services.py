@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
+from daemon.kubernetes.borrowing import marks
 from daemon.kubernetes.object_parser import object_parser
-from daemon.kubernetes.workloads.fallback_client import ORIGINAL_SELECTOR
-from daemon.migrations.annotations import read_annotation
+from daemon.model import loans
 from daemon.model.annotations import FREEZE, FREEZE_PASSED, PROTECTED_CANARY, read_declared_workloads
 from daemon.model.freeze import read_freeze
 from daemon.model.service import ServicePort, ServiceSpec
@@ -29,7 +29,7 @@ def read_service(document: Mapping[str, Any]) -> ServiceSpec:
             if type(one.get("port")) is int and one.get("protocol", "TCP") == "TCP"
         ),
         declared_workloads=read_declared_workloads(annotations),
-        is_redirected=bool(read_annotation(annotations, ORIGINAL_SELECTOR)),
+        is_redirected=marks.has_mark(document, loans.SELECTOR),
         protected_canary=annotations.get(PROTECTED_CANARY, "").strip(),
         freeze=read_freeze(annotations.get(FREEZE)),
         freeze_passed=annotations.get(FREEZE_PASSED, "").strip(),

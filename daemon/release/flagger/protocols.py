@@ -2,7 +2,7 @@
 
 from typing import Protocol
 
-from daemon.model.canary import Canary, CanaryRef
+from daemon.model.canary import Canary
 from daemon.model.suspension import Suspension
 from daemon.model.webhook_copy import WebhookCopy
 
@@ -19,5 +19,3 @@ class FlaggerClient(Protocol):
     async def set_failing(self, canary: Canary, *, is_failing: bool) -> Canary:
         """Makes Flagger fail this release in its next pass, or takes that back. Flagger's own count is kept."""
         ...
-
-    async def release_fields(self, ref: CanaryRef) -> Canary: ...

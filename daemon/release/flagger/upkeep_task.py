@@ -36,7 +36,7 @@ class UpkeepTask(Task):
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
-        return canary is not None and (canary.owns_settings or self._plan(canary) is not None)
+        return canary is not None and self._plan(canary) is not None
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         if (canary := self._store.canary(ref)) is None:
@@ -45,9 +45,6 @@ class UpkeepTask(Task):
         try:
             if planned := self._plan(canary):
                 await self._apply(canary, planned)
-            elif canary.owns_settings:
-                # A process can have ended between its write and the release of the fields.
-                await self._store.put_answer(self._flagger.release_fields(ref))
         except errors.Conflict:
             await self._live.read(ref)
             return _CONFLICT_SECONDS

@@ -1,7 +1,7 @@
 """What the protection of one canary needs for itself, and what is known about it."""
 
 import dataclasses
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from daemon.cluster.store import Store
@@ -223,10 +223,10 @@ class CanaryPlan:
         return [
             Change(
                 f"{subject}: switch the detection on, which {action} if more requests fail than with stable",
-                lambda: self.annotate(name, value),
+                lambda: self.annotate({name: value}),
                 comment=f"{subject} needs the annotation {name}: {value}",
             )
         ]
 
-    async def annotate(self, name: str, value: str) -> Canary:
-        return await self.canaries.annotate(dataclasses.replace(self.canary, resource_version=""), {name: value})
+    async def annotate(self, values: Mapping[str, str]) -> Canary:
+        return await self.canaries.annotate(dataclasses.replace(self.canary, resource_version=""), values)

@@ -2,7 +2,7 @@
 
 import contextlib
 import dataclasses
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
@@ -25,6 +25,37 @@ class Change:
     settings: Mapping[str, Any] | None = None
     comment: str = ""
     """The change in words, if it is neither."""
+
+
+@dataclasses.dataclass(slots=True)
+class Removal:
+    """The end of protections. One object that fails stops no other (invariant 12)."""
+
+    changes: list[Change] = dataclasses.field(default_factory=list)
+    failures: list[str] = dataclasses.field(default_factory=list)
+    unfinished: list[str] = dataclasses.field(default_factory=list)
+    """What cannot end yet, each with its next step."""
+    notes: list[str] = dataclasses.field(default_factory=list)
+    """What people must know, although no release depends on Pullback for it."""
+
+    @property
+    def is_incomplete(self) -> bool:
+        return bool(self.failures or self.unfinished)
+
+    @contextlib.contextmanager
+    def confine(self, subject: str) -> Iterator[None]:
+        try:
+            yield
+        except errors.ExternalError as error:
+            self.failures.append(f"{subject} still depends on Pullback: {error}")
+
+    async def apply(self, report: Callable[[str], None]) -> None:
+        """``report`` gets the description of each change that is made. An object that has gone needs none."""
+        while self.changes:
+            change = self.changes.pop(0)
+            with self.confine(change.description.partition(": ")[0]), contextlib.suppress(errors.NotFound):
+                await change.apply()
+                report(change.description)
 
 
 async def find(client: KubernetesClient, resource: Resource, namespace: str, name: str) -> dict[str, Any] | None:

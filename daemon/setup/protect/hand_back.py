@@ -1,79 +1,153 @@
-"""Gives a release back to its controller, so that it runs as before Pullback (invariant 29).
+"""Gives a release back to its controller, so that it runs as before Pullback (invariants 29 and 31).
 
-A hold ends. A version that is rolled back stays so: its controller learns that before it runs again.
-Without a daemon, the fields that Pullback has changed for a time get their values back here.
+- One write ends the loans of the canary's object, and removes Pullback's webhooks and annotations.
+- A hold ends. A version that is rolled back stays so: its controller learns that before it runs again.
+- A daemon that keeps running also keeps what it needs for a rollback, a revert or a person's pause.
 """
 
 import contextlib
 import dataclasses
-from collections.abc import Mapping
-from typing import Any
 
 from daemon.app.cluster_view import ClusterView
 from daemon.cluster.route_writer import RouteWriter
+from daemon.kubernetes.borrowing.borrower import Borrower
+from daemon.kubernetes.borrowing.edit import Edit
 from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.kubernetes.flagger.adapter import FlaggerAdapter
 from daemon.kubernetes.flagger.canary import read_webhook_type
-from daemon.kubernetes.flagger.writer import FlaggerWriter, Patch, plan_suspension
-from daemon.model import annotations, webhook_copy
+from daemon.kubernetes.flagger.writer import FlaggerWriter
+from daemon.model import annotations, loans, protection, suspension, webhook_copy
 from daemon.model.canary import Canary
 from daemon.model.gate import WebhookType
 from daemon.model.limit import TrafficLimit
+from daemon.model.loans import Loan
+from daemon.model.resources import CANARIES
 from daemon.release.flagger import first_weight
 from daemon.release.flagger.policy import rest
 from daemon.setup.protect import webhooks
-from daemon.traffic.controllers.early_pass import plan_interval
+from daemon.setup.protect.changes import Change
 from daemon.traffic.controllers.kinds import controller_of
-from daemon.traffic.controllers.progress_deadline import plan_orphan_restore
 from daemon.traffic.limit.traffic_limit import can_take_requests
 from daemon.traffic.ownership import USER
 from daemon.util import errors
+from daemon.util.concurrency import conflicts
+from daemon.util.parsing.lenient import at, mapping
 
-_MARKS = (annotations.DETECTION, annotations.PROTECTION, annotations.HOLD, annotations.HELD_AT)
+_PROTECTION = (
+    annotations.DETECTION,
+    annotations.PROTECTION,
+    annotations.INSTALLATION,
+    annotations.HOLD,
+    annotations.REQUEST_REPEATED,
+)
+_FLAGGER_PROTECTION = (*_PROTECTION, annotations.HELD_AT, suspension.ANNOTATION, webhook_copy.ANNOTATION)
+"""A daemon needs the annotation held-at of a Rollout to let it continue. Flagger continues without its webhooks."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class HandBack:
-    """``service`` is NAME.NAMESPACE of the daemon. ``has_daemon``: it keeps running, and ends what it has begun."""
+    """``daemon`` is NAMESPACE/NAME of the installation. ``has_daemon``: it runs on, and ends what it has begun."""
 
     client: KubernetesClient
     view: ClusterView
-    service: str
+    daemon: str
     has_daemon: bool
-
-    @property
-    def _canaries(self) -> KubernetesCanaryClient:
-        return KubernetesCanaryClient(self.client, self.view.store.canary)
 
     def is_rolled_back(self, canary: Canary) -> bool:
         return self.view.snapshots.active_rollback(canary, None) is not None
+
+    async def plan(self, canary: Canary) -> list[Change]:
+        """The change of the canary's own object, if it needs one."""
+        if canary.is_by_replicas or canary.is_drill:
+            return []
+        edit = Edit(await self._find_borrower(canary).read())
+        self._edit(canary, edit)
+        kept = webhooks.read(edit.document)
+        removed = [read_webhook_type(webhook) for webhook in webhooks.read(edit.stored) if webhook not in kept]
+        fields = sorted({str(loan) for loan in canary.borrowed.intersection(self._list_due(canary))})
+        actions = {
+            f"remove {webhooks.describe(removed)}": removed,
+            "switch the detection back to detection.mode": protection.is_expected(canary),
+            f"restore {' and '.join(fields)}": fields,
+            f"leave its release to {canary.controller}": self._needs_controller(canary),
+        }
+        description = "; ".join(action for action, applies in actions.items() if applies)
+        if not (description or edit.as_patch()):
+            return []
+        subject = f"{canary.object_kind.kind} {canary.object_ref}"
+        for_git = f"Remove the annotation {annotations.DETECTION} from {subject}"
+        change = Change(
+            f"{subject}: {description or "remove Pullback's annotations"}",
+            lambda: self._apply(canary),
+            manifest=webhooks.build_manifest(edit.document, kept) if removed else None,
+            comment=for_git if protection.is_expected(canary) else "",
+        )
+        return [change]
+
+    async def _apply(self, canary: Canary) -> None:
+        if _is_flagger(canary):
+            await self._prepare_flagger(canary)
+        elif canary.has_controller and not self.has_daemon:
+            await conflicts.retry(lambda: self._prepare_rollout(canary))
+        await self._find_borrower(canary).change(lambda edit: self._edit(canary, edit))
+
+    # -- the object
+
+    def _edit(self, canary: Canary, edit: Edit) -> None:
+        edit.give_back(*self._list_due(canary))
+        present = webhooks.read(edit.stored)
+        kept = [webhook for webhook in present if self._keeps_webhook(canary, webhook)]
+        if kept != present:
+            edit.replace(loans.WEBHOOKS, kept or None)
+        edit.annotate(dict.fromkeys(_FLAGGER_PROTECTION if _is_flagger(canary) else _PROTECTION))
+        if not self.has_daemon:
+            names = mapping(at(edit.document, "metadata", "annotations"))
+            # The hand-over removes the marks, because it needs them.
+            state = [name for name in names if annotations.is_state(name) and not name.startswith(loans.MARK_PREFIX)]
+            edit.annotate(dict.fromkeys(state))
+
+    def _list_due(self, canary: Canary) -> list[Loan]:
+        """The loans that end now."""
+        kept: set[Loan] = set()
+        if self.is_rolled_back(canary) or canary.abort_requested:
+            kept.add(loans.ROLLBACK_WINDOW)
+        if self.has_daemon:
+            kept |= {loans.SKIP_ANALYSIS, loans.RESUME, loans.PAUSE}
+        if self.has_daemon and self.is_rolled_back(canary):
+            kept |= {loans.DEADLINE, loans.INTERVAL}
+        return [loan for loan in loans.list_loans(canary.object_kind.kind) if loan not in kept]
+
+    def _keeps_webhook(self, canary: Canary, webhook: webhook_copy.Webhook) -> bool:
+        """A running daemon tells Flagger of an active rollback through its webhook."""
+        is_asked = self.has_daemon and any(record.is_active for record in self.view.store.records(canary.ref))
+        if is_asked and read_webhook_type(webhook) == WebhookType.ROLLBACK:
+            return True
+        namespace, name = self.daemon.split("/")
+        return not webhooks.is_own(webhook, f"{name}.{namespace}")
+
+    # -- the controller
+
+    def _needs_controller(self, canary: Canary) -> bool:
+        if self.has_daemon or not canary.has_controller:
+            return canary.suspension is not None
+        ended = controller_of(canary).enforce(canary, TrafficLimit(), 0.0, self.view.clock.now())
+        is_held = canary.suspension is not None or canary.held_at is not None or ended.changes_controller
+        return is_held or self.is_rolled_back(canary)
 
     def _can_stable_serve(self, canary: Canary) -> bool:
         """Otherwise no controller may be told to remove the canary (invariant 9)."""
         return can_take_requests(canary, self.view.store.reachable_stable(canary))
 
-    def list_kept_webhooks(self, canary: Canary, document: Mapping[str, Any]) -> list[webhook_copy.Webhook]:
-        """A running daemon tells Flagger of an active rollback through its webhook."""
-        is_asked = self.has_daemon and any(record.is_active for record in self.view.store.records(canary.ref))
-        return [
-            webhook
-            for webhook in webhooks.read(document)
-            if not webhooks.is_own(webhook, self.service)
-            or (is_asked and read_webhook_type(webhook) == WebhookType.ROLLBACK)
-        ]
-
-    def has_flagger_work(self, canary: Canary) -> bool:
-        """Whether ``to_flagger`` has more to do than to remove webhooks."""
-        is_changed = canary.analysis_skipped or canary.saved_progress_deadline or self.is_rolled_back(canary)
-        return bool(canary.suspension or (is_changed and not self.has_daemon))
-
-    async def to_flagger(self, canary: Canary) -> None:
-        """One write ends the suspension, and removes the webhooks with the marks that would bring them back."""
-        view, writer = self.view, FlaggerWriter(self.client, lambda _: USER)
-        await self._keep_rollback(canary, writer)
-        if not self.has_daemon:
-            await self._restore_fields(canary)
+    async def _prepare_flagger(self, canary: Canary) -> None:
+        """Before Flagger runs again, it learns of a rollback, or gets the weight from which it continues."""
+        view = self.view
+        # Also with a daemon, because it can be down. A person may lack the permission, which only it needs then.
+        if self.is_rolled_back(canary) and rest.is_running(canary) and self._can_stable_serve(canary):
+            try:
+                await FlaggerWriter(self.client, lambda _: USER).set_failing(canary, is_failing=True)
+            except errors.Rejected:
+                if not self.has_daemon:
+                    raise
         facts = first_weight.read_facts(view.store, view.snapshots, canary, None, is_failure_due=False)
         weight = rest.find_first_weight(facts)
         if weight is not None and facts.is_at_zero and canary.is_resting:
@@ -81,40 +155,25 @@ class HandBack:
             with contextlib.suppress(errors.Rejected):
                 await first_weight.write(RouteWriter(view.store, view.routes), canary, weight)
 
-        def plan(document: Mapping[str, Any]) -> Patch:
-            patch = plan_suspension(document, None)
-            patch.annotations |= dict.fromkeys((*_MARKS, webhook_copy.ANNOTATION))
-            if (kept := self.list_kept_webhooks(canary, document)) != webhooks.read(document):
-                patch.analysis["webhooks"] = kept or None
-            return patch
-
-        await writer.change(canary.ref, plan)
-
-    async def _keep_rollback(self, canary: Canary, writer: FlaggerWriter) -> None:
-        """Also with a daemon, because it can be down. A person may lack the permission, which only it needs then."""
-        if not (self.is_rolled_back(canary) and rest.is_running(canary) and self._can_stable_serve(canary)):
-            return
-        try:
-            await writer.set_failing(canary, is_failing=True)
-        except errors.Rejected:
-            if not self.has_daemon:
-                raise
-
-    async def _restore_fields(self, canary: Canary) -> None:
-        if deadline := plan_orphan_restore(canary, ()):
-            await self._canaries.restore_deadline(canary.ref, deadline.found, deadline.original)
-        if canary.analysis_skipped is not None:
-            await FlaggerAdapter(self.client, USER).restore_analysis(canary)
-        if interval := plan_interval(canary, is_due=False):
-            await self._canaries.set_interval(await self._canaries.read(canary.ref), interval.interval)
-
-    async def to_rollout(self, canary: Canary) -> None:
+    async def _prepare_rollout(self, known: Canary) -> None:
         """Only without a daemon, which would hold the Rollout again. Raises Conflict if the Rollout has changed."""
-        controller, canaries = controller_of(canary), self._canaries
+        controller = controller_of(known)
+        canaries = self._canaries
+        canary = await canaries.read(known.ref)
         is_stable_ready = self._can_stable_serve(canary)
         if self.is_rolled_back(canary) and controller.needs_abort(canary, is_stable_ready=is_stable_ready):
             canary = await canaries.abort(canary.ref)
         ended = controller.enforce(canary, TrafficLimit(), 0.0, self.view.clock.now())
         if ended.changes_controller:
-            canary = await canaries.restrain(canary, ended)
-        await canaries.annotate(dataclasses.replace(canary, resource_version=""), dict.fromkeys(_MARKS))
+            await canaries.restrain(canary, ended)
+
+    @property
+    def _canaries(self) -> KubernetesCanaryClient:
+        return KubernetesCanaryClient(self.client, self.view.store.canary)
+
+    def _find_borrower(self, canary: Canary) -> Borrower:
+        return self._canaries.find_borrower(canary)
+
+
+def _is_flagger(canary: Canary) -> bool:
+    return canary.object_kind.kind == CANARIES.kind

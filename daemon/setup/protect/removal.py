@@ -1,54 +1,46 @@
 """Plans the removal of what ``protect`` has added. It also works after the daemon is uninstalled."""
 
-import dataclasses
-from collections.abc import Callable, Iterator, Set
+import contextlib
+from collections.abc import Callable, Collection, Iterator, Set
 
+from daemon.app import gitops
 from daemon.app.cluster_view import ClusterView
 from daemon.cluster.store import Store
-from daemon.kubernetes.canary_client import KubernetesCanaryClient
 from daemon.kubernetes.client import KubernetesClient
-from daemon.model import annotations, protection
+from daemon.kubernetes.protected_canaries import ProtectedCanaries
+from daemon.model import loans
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.resources import CANARIES
-from daemon.setup.doctor.flagger_config import webhook_type
+from daemon.model.resources import CONTROLLER_KINDS, Resource
+from daemon.settings import Settings
 from daemon.setup.protect import service_marks, webhooks
 from daemon.setup.protect.additions import Additions
-from daemon.setup.protect.changes import Change
+from daemon.setup.protect.changes import Removal
 from daemon.setup.protect.gateways import access, entries
 from daemon.setup.protect.hand_back import HandBack
 from daemon.setup.protect.installation import Installation
+from daemon.setup.protect.other_objects import OtherObjects
 from daemon.setup.protect.prometheus_operator import POD_MONITORS, PROMETHEUS_RULES, SERVICE_MONITORS
-from daemon.traffic.controllers.kinds import controller_of
+from daemon.util import errors
 
-_DETECTION_OFF = "switch the detection back to detection.mode"
-
-
-@dataclasses.dataclass(slots=True)
-class Removal:
-    """``unfinished``: what the daemon must still restore before it is uninstalled."""
-
-    changes: list[Change] = dataclasses.field(default_factory=list)
-    unfinished: list[str] = dataclasses.field(default_factory=list)
+type Selection = Callable[[CanaryRef], bool]
 
 
 async def plan(
-    client: KubernetesClient,
-    view: ClusterView,
+    hand_back: HandBack,
     installation: Installation | None,
-    daemon: str,
-    is_selected: Callable[[CanaryRef], bool],
+    is_selected: Selection,
     *,
+    settings: Settings,
     is_complete: bool,
 ) -> Removal:
-    """``daemon`` is NAMESPACE/NAME of the installation, also if it no longer exists. ``is_complete``: the store
-    has all watched namespaces. Otherwise, what canaries share stays."""
-    store, (namespace, name) = view.store, daemon.split("/")
-    hand_back = HandBack(client, view, f"{name}.{namespace}", has_daemon=installation is not None)
+    """``is_complete``: the store has all watched namespaces. Otherwise, what canaries share stays."""
+    client = hand_back.client
+    store = hand_back.view.store
+    daemon = hand_back.daemon
+    namespace = daemon.partition("/")[0]
     # The Services are first. While they have their annotation, the daemon would write its evidence again.
     removal = Removal(list(service_marks.plan_removal(client, store, is_selected)))
-    for canary in (one for one in store.canaries() if is_selected(one.ref)):
-        removal.unfinished += _describe_unfinished(canary, store) if hand_back.has_daemon else ()
-        removal.changes += await plan_canary(hand_back, canary)
+    await plan_hand_back(hand_back, removal, is_selected, settings)
     marked = installation.protected if installation is not None else set()
     is_last = all(map(is_selected, marked)) and is_complete and not has_others(store, is_selected)
     are_needs_known = is_complete and not has_others(store, lambda ref: is_selected(ref) or ref in marked)
@@ -83,60 +75,80 @@ def find_unused_gateways(
     return unused, {key.partition("/")[0] for key in unused} - {key.partition("/")[0] for key in needed}
 
 
-async def plan_canary(hand_back: HandBack, canary: Canary) -> list[Change]:
-    """The changes of the canary's own object."""
-    if controller_of(canary).traits.polls_gates:
-        return await _plan_flagger(hand_back, canary)
-    is_held = canary.held_at is not None or hand_back.is_rolled_back(canary)
-    if canary.has_controller and is_held and not hand_back.has_daemon:
-        description = f"{canary.object_kind.kind} {canary.object_ref}: leave its release to {canary.controller}"
-        return [Change(description, lambda: hand_back.to_rollout(canary), comment=_describe_for_git(canary))]
-    if canary.is_by_replicas or not protection.is_expected(canary):
-        return []
-    canaries = KubernetesCanaryClient(hand_back.client, {canary.ref: canary}.get)
-    # The daemon needs the annotation held-at of a Rollout to let it continue.
-    names = [annotations.DETECTION, annotations.PROTECTION, *([annotations.HOLD] if canary.hold else [])]
-    return [Change(
-        f"{canary.object_kind.kind} {canary.object_ref}: {_DETECTION_OFF}",
-        lambda: canaries.annotate(dataclasses.replace(canary, resource_version=""), dict.fromkeys(names)),
-        comment=_describe_for_git(canary),
-    )]  # fmt: skip
+async def plan_hand_back(hand_back: HandBack, removal: Removal, is_selected: Selection, settings: Settings) -> None:
+    """Adds the changes of the teams' objects. The daemon's own permissions are enough for them."""
+    store = hand_back.view.store
+    others = OtherObjects(hand_back, removal, is_selected)
+    canaries = [canary for canary in store.canaries() if is_selected(canary.ref)]
+    # Pullback pauses only the autoscalers of a pipeline. A deleted canary has left its records.
+    namespaces = {canary.workload_namespace for canary in canaries if not canary.has_controller}
+    namespaces |= {ref.namespace for ref in store.list_recorded() if is_selected(ref) and store.canary(ref) is None}
+    for namespace in sorted(namespaces):
+        with removal.confine(f"an autoscaler in {namespace}, if it is paused,"):
+            await others.plan_autoscalers(namespace)
+    others.plan_services()
+    for canary in canaries:
+        with removal.confine(str(canary.ref)), contextlib.suppress(errors.NotFound):
+            removal.changes += await hand_back.plan(canary)
+            others.plan_replicas(canary)
+            others.plan_route_fields(canary)
+            await others.plan_gitops(canary, gitops.build_owners(settings, hand_back.client))
+        if hand_back.has_daemon:
+            removal.unfinished += _describe_unfinished(canary, store)
+        else:
+            removal.notes += _describe_release(hand_back, canary)
 
 
-async def _plan_flagger(hand_back: HandBack, canary: Canary) -> list[Change]:
-    document = await hand_back.client.get(CANARIES, canary.ref.namespace, canary.ref.name)
-    (document["metadata"].get("annotations") or {}).pop(annotations.DETECTION, None)
-    kept, is_marked = hand_back.list_kept_webhooks(canary, document), protection.is_expected(canary)
-    removed = [webhook_type(webhook) for webhook in webhooks.read(document) if webhook not in kept]
-    actions = {
-        f"remove {webhooks.describe(removed)}": removed,
-        _DETECTION_OFF: is_marked,
-        "leave its release to Flagger": hand_back.has_flagger_work(canary),
-    }
-    description = "; ".join(action for action, applies in actions.items() if applies)
-    if not (description or canary.webhook_copy):
-        return []
-    return [Change(
-        f"Canary {canary.ref}: {description or 'forget its webhooks'}",
-        lambda: hand_back.to_flagger(canary),
-        manifest=webhooks.build_manifest(document, kept) if removed else None,
-        comment=_describe_for_git(canary) if is_marked else "",
-    )]  # fmt: skip
+async def forget(client: KubernetesClient, refs: Collection[CanaryRef]) -> None:
+    """Before a protection ends, so that the daemon takes that end for intended. Otherwise, people get one message."""
+    for namespace in sorted({ref.namespace for ref in refs}):
+        with contextlib.suppress(errors.ExternalError):
+            names = (ref.name for ref in refs if ref.namespace == namespace)
+            await ProtectedCanaries(client).write(namespace, dict.fromkeys(names))
 
 
-def _describe_for_git(canary: Canary) -> str:
-    return f"Remove the annotation {annotations.DETECTION} from {canary.object_kind.kind} {canary.object_ref}"
+def find_of_others(store: Store, daemon: str) -> dict[CanaryRef, str]:
+    """The canaries of other installations than ``daemon``, each with its installation. Webhooks decide first."""
+    others = {}
+    for canary in store.canaries():
+        named = webhooks.list_installations(canary.own_webhooks) or {canary.installation or daemon}
+        if daemon not in named:
+            others[canary.ref] = min(named)
+    return others
+
+
+def describe_unread(view: ClusterView, refused: Collection[Resource], is_selected: Selection) -> Iterator[str]:
+    """The objects that can still have Pullback's webhooks or holds, because the command could not read them."""
+    yield from (f"no permission to list each {one.kind}" for one in refused if one.kind in CONTROLLER_KINDS)
+    for one in view.unreadable.all():
+        if one.kind in CONTROLLER_KINDS and is_selected(CanaryRef(one.namespace, one.name)):
+            yield f"cannot read {one}"
+
+
+def _describe_release(hand_back: HandBack, canary: Canary) -> Iterator[str]:
+    """What happens to a release that Pullback has stopped, when no daemon is left."""
+    ref = canary.ref
+    limit = hand_back.view.snapshots.limit(canary)
+    stops = "; ".join(stated.detail for stated in limit.restrictions if stated.cause.traits.pages_if_promoted)
+    has_closed_rules = any(record.closed_rules for record in hand_back.view.store.revisions(ref))
+    if hand_back.is_rolled_back(canary):
+        yield f"{ref} stays rolled back until its next deployment"
+    elif canary.has_controller and canary.is_under_analysis and (canary.is_held or canary.is_paused or stops):
+        yield f"{ref}: {canary.controller} now continues a release that Pullback has stopped: {stops}"
+    elif has_closed_rules:
+        yield f"{ref}: its routes keep the rules that Pullback has lowered, until they are deployed again"
+    if loans.ROLLBACK_WINDOW in canary.borrowed and canary.abort_requested:
+        yield f"{ref} lacks {loans.ROLLBACK_WINDOW} until its next deployment, because that field undoes the abort"
 
 
 def _describe_unfinished(canary: Canary, store: Store) -> Iterator[str]:
     ref = canary.ref
     for record in store.records(ref):
-        is_paused = record.cleanup is not None and any(one.restored_at is None for one in record.cleanup.autoscalers)
         if record.is_active:
             wait = "wait" if canary.has_controller else "deploy the next version"  # only a controller ends it by itself
             yield f"{ref}: a rollback is active; {wait}, or run `pullback release {ref.name} -n {ref.namespace}`"
-        elif is_paused or record.needs_route_restore:
-            yield f"{ref}: Pullback restores the routes and autoscalers of {record.name} at the next release"
+        elif record.needs_route_restore:
+            yield f"{ref}: Pullback restores the routes of {record.name} at the next release"
     if any(one.closed_rules for one in store.revisions(ref)):
         yield f"{ref}: its opt-in rules lead to stable; Pullback restores them at the next release"
     if canary.analysis_skipped is not None:

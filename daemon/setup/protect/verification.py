@@ -77,8 +77,11 @@ async def _wait_for_states(plans: Sequence[CanaryPlan], lost_probe: str, *, are_
 
 async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
     """False if a later check can find more."""
+    request = {annotations.PROTECTION: protection.REQUEST}
+    if plan.canary.has_controller:
+        request[annotations.INSTALLATION] = str(plan.installation)
     try:
-        canary = await plan.annotate(annotations.PROTECTION, protection.REQUEST)
+        canary = await plan.annotate(request)
         while (evidence := protection.read_evidence(canary.protection)) is None:
             await asyncio.sleep(interval)
             canary = await plan.canaries.read(canary.ref)

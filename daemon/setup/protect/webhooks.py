@@ -1,9 +1,10 @@
 """Adds and removes Pullback's webhooks in a Flagger ``Canary``. Other webhooks stay as they are."""
 
-import urllib.parse
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from daemon.kubernetes.borrowing.edit import Edit
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger.canary import (
     COUNTED_WEBHOOKS,
@@ -15,9 +16,8 @@ from daemon.kubernetes.flagger.canary import (
     is_hold_only,
     read_webhook_url,
 )
-from daemon.kubernetes.flagger.writer import FlaggerWriter, Patch, plan_suspension
-from daemon.model import suspension, webhook_copy
-from daemon.model.annotations import HELD_AT, HOLD, PROTECTION
+from daemon.kubernetes.flagger.writer import FlaggerWriter
+from daemon.model import annotations, loans, webhook_copy
 from daemon.model.canary import CanaryRef
 from daemon.model.gate import WebhookType
 from daemon.model.resources import CANARIES
@@ -27,18 +27,9 @@ from daemon.setup.protect.changes import Change
 from daemon.traffic.ownership import USER
 from daemon.util import errors
 from daemon.util.parsing.lenient import at, mapping, sequence
+from daemon.util.parsing.urls import split_url
 
-_STATE_ANNOTATIONS = (
-    "kubectl.kubernetes.io/",
-    "paused-by.pullback.dev/",
-    "resolved.pullback.dev/",
-    "pullback.dev/freeze",
-    PROTECTION,
-    HOLD,
-    HELD_AT,
-    suspension.ANNOTATION,
-    webhook_copy.ANNOTATION,
-)
+_SERVICE_HOST = re.compile(r"(?P<name>[^.]+)\.(?P<namespace>[^.]+)(\.svc(\..*)?)?")
 
 
 def read(canary: Mapping[str, Any]) -> list[Webhook]:
@@ -47,8 +38,14 @@ def read(canary: Mapping[str, Any]) -> list[Webhook]:
 
 def is_own(webhook: Webhook, service: str) -> bool:
     """``service`` is NAME.NAMESPACE of the daemon. Other services also have short paths such as ``/rollback``."""
-    url = urllib.parse.urlsplit(read_webhook_url(webhook))
+    url = split_url(read_webhook_url(webhook))
     return WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
+
+
+def list_installations(own: Iterable[Webhook]) -> set[str]:
+    """NAMESPACE/NAME of the installations whose Services these webhooks call. Other hosts name none."""
+    hosts = (split_url(read_webhook_url(webhook)).hostname or "" for webhook in own)
+    return {f"{found['namespace']}/{found['name']}" for found in filter(None, map(_SERVICE_HOST.fullmatch, hosts))}
 
 
 def add(
@@ -93,11 +90,12 @@ def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[W
     if list(wanted) == present:
         return []
 
-    def build_patch(document: Mapping[str, Any]) -> Patch:
-        if read(document) != present:
+    def write(edit: Edit) -> None:
+        if read(edit.stored) != present:
             raise errors.Conflict(f"the webhooks of the Canary {ref} have changed")
         copy = WebhookCopy(tuple(filter(calls_pullback, wanted)))
-        return Patch({webhook_copy.ANNOTATION: copy.dump()}, analysis={"webhooks": list(wanted)})
+        edit.annotate({webhook_copy.ANNOTATION: copy.dump(ref.namespace, ref.name)})
+        edit.replace(loans.WEBHOOKS, list(wanted))
 
     written = [webhook_type(one) for one in wanted if one not in present]
     action = f"set {describe(written)}"
@@ -106,7 +104,7 @@ def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[W
     if WebhookType.PRE_ROLLOUT in written:
         action += "; Flagger counts a refusal of pre-rollout, or a missing answer, as a failed check"
     writer = FlaggerWriter(client, lambda _: USER)
-    return [Change(f"Canary {ref}: {action}", lambda: writer.change(ref, build_patch), build_manifest(canary, wanted))]
+    return [Change(f"Canary {ref}: {action}", lambda: writer.change(ref, write), build_manifest(canary, wanted))]
 
 
 def describe(types: Sequence[str]) -> str:
@@ -114,25 +112,25 @@ def describe(types: Sequence[str]) -> str:
 
 
 def build_manifest(canary: Mapping[str, Any], wanted: Sequence[Webhook]) -> dict[str, Any]:
-    """The ``Canary`` for Git, without what Pullback stores in it, and without Pullback's suspension."""
-    metadata, lifted = canary["metadata"], plan_suspension(canary, None)
-    annotations = {
-        key: one for key, one in metadata.get("annotations", {}).items() if not key.startswith(_STATE_ANNOTATIONS)
-    }
+    """The ``Canary`` for Git, without what Pullback stores in it, and with the team's value of each borrowed field."""
+    edit = Edit(canary)
+    edit.give_back(*loans.list_loans(CANARIES.kind))
+    edit.replace(loans.WEBHOOKS, list(wanted) or None)
+    metadata = canary["metadata"]
     kept = {
         "namespace": metadata["namespace"],
         "name": metadata["name"],
         "labels": metadata.get("labels"),
-        "annotations": annotations,
+        "annotations": {name: one for name, one in mapping(metadata.get("annotations")).items() if _is_for_git(name)},
     }
-    analysis = {**mapping(canary["spec"].get("analysis")), **lifted.analysis, "webhooks": list(wanted) or None}
     return {
         "apiVersion": CANARIES.api_version,
         "kind": CANARIES.kind,
         "metadata": {key: value for key, value in kept.items() if value},
-        "spec": _without_none({**canary["spec"], **lifted.spec, "analysis": _without_none(analysis)}),
+        "spec": edit.document["spec"],
     }
 
 
-def _without_none(fields: Mapping[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in fields.items() if value is not None}
+def _is_for_git(annotation: str) -> bool:
+    is_state = annotations.is_state(annotation) and annotation != annotations.DETECTION
+    return not (is_state or annotation.startswith("kubectl.kubernetes.io/"))

@@ -6,8 +6,7 @@ import datetime
 from daemon.model.canary import Canary, Workload
 from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import Cleanup, CleanupPolicy, CleanupState, PausedAutoscaler
-from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
-from daemon.traffic.controllers.progress_deadline import RestoreDeadline, ShortenDeadline
+from daemon.model.steps import Borrow, GiveBack, RestoreReplicas, ScaleCanaryToZero, Wait
 
 MAX_SCALE_DOWNS = 3
 """After this number of scale-downs, a person must find out which client scales the workload up again."""
@@ -110,7 +109,7 @@ class EmptyReplicaSet:
 
 
 CleanupStep = (
-    Wait | RecordCleanup | ShortenDeadline | RestoreDeadline | PauseAutoscalers | ResumeAutoscalers | ScaleCanaryToZero
+    Wait | RecordCleanup | Borrow | GiveBack | PauseAutoscalers | ResumeAutoscalers | ScaleCanaryToZero
     | RestoreReplicas | EmptyReplicaSet
 )  # fmt: skip
 

@@ -2,21 +2,19 @@
 
 Only Flagger can remove these pods safely, and by default it looks at a ``Canary`` once a minute. But when
 ``analysis.interval`` changes, it looks within ten seconds. So Pullback adds a millisecond: ``1m`` becomes ``1m1ms``.
-That value needs no stored copy, and does no harm if Pullback stops before it has removed the millisecond again.
+That value does no harm if Pullback stops before it has removed the millisecond again.
 """
 
-import dataclasses
 import datetime
 
 from daemon.model.canary import Canary
 from daemon.model.gate import WebhookType
+from daemon.model.loans import INTERVAL
+from daemon.model.steps import Borrow, GiveBack
 from daemon.traffic.controllers.cleanup_steps import CleanupInput
 from daemon.traffic.controllers.progress_deadline import SHORT_DEADLINE_SECONDS
 from daemon.util.parsing import formats
 
-_MARK = "1ms"
-_MARKED_DEFAULT = "60001ms"
-"""For a ``Canary`` that states no interval."""
 _DEFAULT_SECONDS = 60.0
 _SHORT_SECONDS = 20.0
 """With this interval, Flagger is in time by itself."""
@@ -24,24 +22,14 @@ _PATIENCE = datetime.timedelta(minutes=2)
 """From the write of 0%. It bounds the writes if another client restores the interval again and again."""
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class SetInterval:
-    """An ``interval`` of None removes the field."""
+def plan_interval(canary: Canary, *, is_due: bool) -> Borrow | GiveBack | None:
+    """Adds the millisecond while an early pass ``is_due``, and removes it afterwards.
 
-    canary: Canary
-    interval: str | None
-
-
-def plan_interval(canary: Canary, *, is_due: bool) -> SetInterval | None:
-    """Adds the millisecond while an early pass ``is_due``, and removes it afterwards."""
-    present = canary.analysis_interval
-    if present == _MARKED_DEFAULT:
-        return None if is_due else SetInterval(canary, None)
-    if present.endswith((f"m{_MARK}", f"s{_MARK}")):
-        return None if is_due else SetInterval(canary, present.removesuffix(_MARK))
-    if not is_due or not has_long_interval(canary):
-        return None
-    return SetInterval(canary, present + _MARK if present else _MARKED_DEFAULT)
+    During a revert, the interval stays as it is: a change can make Flagger promote twice.
+    """
+    if INTERVAL in canary.borrowed:
+        return None if is_due or canary.analysis_skipped is not None else GiveBack(INTERVAL)
+    return Borrow(INTERVAL) if is_due and has_long_interval(canary) else None
 
 
 def has_long_interval(canary: Canary) -> bool:

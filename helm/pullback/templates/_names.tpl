@@ -26,6 +26,27 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 
+{{/* The name says what to do if the Job fails, because the error of an older Helm shows nothing else. */}}
+{{- define "pullback.uninstallJob" -}}
+{{ include "pullback.fullname" . | trunc 16 | trimSuffix "-" }}-if-this-fails-use-no-hooks-then-unprotect-all
+{{- end -}}
+
+{{/* Other labels than those of the daemon, so that its Service does not select the pod of the Job. */}}
+{{- define "pullback.uninstallLabels" -}}
+app.kubernetes.io/name: {{ include "pullback.name" . | trunc 53 | trimSuffix "-" }}-uninstall
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end -}}
+
+{{/* The pods of the daemon and of its uninstall Job, which needs the API server too. */}}
+{{- define "pullback.policySelector" -}}
+matchLabels:
+  app.kubernetes.io/instance: {{ .Release.Name }}
+matchExpressions:
+  - key: app.kubernetes.io/name
+    operator: In
+    values: [{{ include "pullback.name" . }}, {{ get (include "pullback.uninstallLabels" . | fromYaml) "app.kubernetes.io/name" }}]
+{{- end -}}
+
 {{- define "pullback.serviceAccountName" -}}
 {{- default (include "pullback.fullname" .) .Values.serviceAccount.name -}}
 {{- end -}}

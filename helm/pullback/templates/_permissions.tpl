@@ -76,10 +76,10 @@ There are no wildcards. A new kind of route, check or cleanup that sends a new r
 - apiGroups: [""]
   resources: [configmaps]
   verbs: [get, create]
-# The copy of the settings for the people of the namespace.
+# The copy of the settings for the people of the namespace, and the list of its protected canaries.
 - apiGroups: [""]
   resources: [configmaps]
-  resourceNames: [pullback-settings]
+  resourceNames: [pullback-settings, pullback-protected]
   verbs: [patch]
 # Events: read as evidence, and written for `kubectl describe canary`.
 - apiGroups: [""]

@@ -9,8 +9,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "pullback.labels" . | nindent 4 }}
 spec:
-  podSelector:
-    matchLabels: {{- include "pullback.selectorLabels" . | nindent 6 }}
+  podSelector: {{- include "pullback.policySelector" . | nindent 4 }}
   policyTypes: [Ingress, Egress]
   {{- $peers := concat $ingress.alertmanager $ingress.flagger $ingress.prometheus $ingress.others | uniq }}
   {{- if $peers }}
@@ -86,8 +85,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "pullback.labels" . | nindent 4 }}
 spec:
-  endpointSelector:
-    matchLabels: {{- include "pullback.selectorLabels" . | nindent 6 }}
+  endpointSelector: {{- include "pullback.policySelector" . | nindent 4 }}
   egress:
     - toEntities: [kube-apiserver]
 {{- end }}

@@ -51,6 +51,38 @@ subjects:
     namespace: {{ $.Release.Namespace }}
 {{- end }}
 ---
+# The uninstall Job finds out who has started it. If that was neither Helm nor Argo CD, it lets Kubernetes delete it.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}-uninstall
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "pullback.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [apps]
+    resources: [deployments]
+    resourceNames: [{{ $name }}]
+    verbs: [get]
+  - apiGroups: [batch]
+    resources: [jobs]
+    resourceNames: [{{ include "pullback.uninstallJob" . }}]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}-uninstall
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "pullback.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ $name }}-uninstall
+subjects:
+  - kind: ServiceAccount
+    name: {{ include "pullback.serviceAccountName" . }}
+    namespace: {{ .Release.Namespace }}
+---
 # Leader election. The verb create cannot be restricted to a name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -1,7 +1,7 @@
 {{- /*
 Flagger waits for ever at a webhook that does not answer, so the webhooks and the holds go before the daemon.
-The name of the Job says what to do if it fails, because Helm's error shows nothing else.
-Without a cluster (helm template), the output can go to kubectl, which would run this hook at once. It then does nothing.
+The output of `helm template` can go to kubectl, which runs this hook at once. Without a cluster, the Job does nothing.
+With one (--dry-run=server), the template cannot tell, so the command finds out who has started the Job.
 */ -}}
 {{- $name := include "pullback.fullname" . -}}
 {{- $config := include "pullback.config" . | fromYaml -}}
@@ -9,12 +9,13 @@ Without a cluster (helm template), the output can go to kubectl, which would run
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name | trunc 16 | trimSuffix "-" }}-if-this-fails-use-no-hooks-then-unprotect-all
+  name: {{ include "pullback.uninstallJob" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{- include "pullback.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: pre-delete
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
   backoffLimit: 1
   # Less than the default timeout of Helm, so that Helm's error names this Job.
@@ -22,18 +23,18 @@ spec:
   ttlSecondsAfterFinished: {{ ternary 3600 0 $isHook }}
   template:
     metadata:
-      # Other labels than those of the daemon, so that its Service does not select this pod. A sidecar would never end.
-      labels:
-        app.kubernetes.io/name: {{ include "pullback.name" . }}-uninstall
-        app.kubernetes.io/instance: {{ .Release.Name }}
-        sidecar.istio.io/inject: "false"
-      annotations:
-        linkerd.io/inject: disabled
+      {{- /* A sidecar would never end. */}}
+      {{- $labels := mergeOverwrite (include "pullback.labels" . | fromYaml) (.Values.podLabels | default dict) (include "pullback.uninstallLabels" . | fromYaml) }}
+      labels: {{- set $labels "sidecar.istio.io/inject" "false" | toYaml | nindent 8 }}
+      annotations: {{- mergeOverwrite (deepCopy (.Values.podAnnotations | default dict)) (dict "linkerd.io/inject" "disabled") | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ include "pullback.serviceAccountName" . }}
       automountServiceAccountToken: true
       enableServiceLinks: false
       restartPolicy: Never
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ . }}
+      {{- end }}
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -51,7 +52,12 @@ spec:
           {{- if not $isHook }}
           command: ["true"]
           {{- end }}
-          args: [unprotect, --all, --uninstall, "--installation={{ .Release.Namespace }}/{{ $name }}"]
+          args:
+            - unprotect
+            - --all
+            - --uninstall
+            - --installation={{ .Release.Namespace }}/{{ $name }}
+            - --job={{ include "pullback.uninstallJob" . }}
           env:
             - name: PULLBACK_KUBERNETES__NAMESPACES
               value: {{ dig "kubernetes" "namespaces" (list) $config | toJson | quote }}
@@ -59,6 +65,21 @@ spec:
               value: {{ $config.lease.name | quote }}
             - name: PULLBACK_LEASE__NAMESPACE
               value: {{ default .Release.Namespace $config.lease.namespace | quote }}
+            {{- /* These settings decide which canaries and GitOps objects the daemon finds. */}}
+            {{- range $group, $keys := dict "kubernetes" (list "cluster_domain" "istio_root_namespace" "trusted_route_namespaces") "follow_ups" (list "argocd_namespace") }}
+            {{- range $key := $keys }}
+            {{- with dig $group $key "" $config }}
+            - name: PULLBACK_{{ upper $group }}__{{ upper $key }}
+              value: {{ ternary (toString .) (toJson .) (kindIs "string" .) | quote }}
+            {{- end }}
+            {{- end }}
+            {{- end }}
+            {{- /* Such as a proxy for the API server. Other settings can name files that only the daemon has. */}}
+            {{- range .Values.extraEnv }}
+            {{- if not (hasPrefix "PULLBACK_" .name) }}
+            - {{ toJson . }}
+            {{- end }}
+            {{- end }}
           # It reads the same objects as the daemon. It requests little CPU time, so that it fits beside the daemon.
           resources: {{- mergeOverwrite (deepCopy (default (dict) .Values.resources)) (dict "requests" (dict "cpu" "10m")) | toYaml | nindent 12 }}
           securityContext:
@@ -71,4 +92,9 @@ spec:
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- /* An anti-affinity to the daemon could leave no node for the Job. */}}
+      {{- with dig "nodeAffinity" dict (.Values.affinity | default dict) }}
+      affinity:
+        nodeAffinity: {{- toYaml . | nindent 10 }}
       {{- end }}

@@ -95,11 +95,10 @@ async def test_the_service_of_the_canary_selects_the_stable_pods_until_the_rollb
         await setup.merge(ROLLBACKS, record["metadata"]["name"], release)
 
         async def is_restored() -> bool:
-            return bool(await selector(setup) == {"app": "podinfo"})
+            annotations = (await setup.get(SERVICES, "podinfo-canary"))["metadata"].get("annotations", {})
+            return await selector(setup) == {"app": "podinfo"} and "pullback.dev" not in str(annotations)
 
         await eventually(is_restored)
-        annotations = (await setup.get(SERVICES, "podinfo-canary"))["metadata"].get("annotations", {})
-        assert "pullback.dev/original-selector" not in annotations
 
 
 async def test_deletion_of_the_record_restores_the_service(

@@ -137,7 +137,7 @@ async def test_a_refusal_or_a_doubt_leaves_the_revert_to_a_person(monkeypatch, c
     [(("podinfo:v3",), "", Wait), (("podinfo:v2",), "an old pod runs", Wait), (("podinfo:v2",), "", Finished)],
 )
 async def test_the_direct_write_is_finished_only_when_the_primary_serves_the_version(images, pending, expected):
-    skipped = SkippedAnalysis(template_hash="t2", since=REVERT.at, originals={})
+    skipped = SkippedAnalysis(template_hash="t2", since=REVERT.at)
     canary = samples.canary(CanaryPhase.SUCCEEDED, revision="bad", promoted_revision="bad", analysis_skipped=skipped)
     target = samples.workload(template_hash="t2", images=("podinfo:v2",), revert=REVERT)
     stable = samples.workload(images=images)

@@ -53,7 +53,7 @@ CHOICES: dict[str, tuple[list[CanaryRevision], list[PodTemplate], int | None]] =
 # -- the steps
 
 REVERT = Revert("t1", "t2", "bad", "ann", samples.after(0))
-SKIPPED = SkippedAnalysis("t1", samples.after(0), (("skipAnalysis", None),))
+SKIPPED = SkippedAnalysis("t1", samples.after(0))
 
 
 def state(phase: CanaryPhase, revision: str, promoted: str, *, skips: bool = False, **changes: Any) -> RevertState:

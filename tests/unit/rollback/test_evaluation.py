@@ -19,7 +19,7 @@ from tests.support.builders import samples
 from tests.support.builders.snapshot_strategies import seconds, snapshots
 
 REVERT = Revert("t1", "t2", "rev2", "ann", samples.after(10))
-SKIPPED = SkippedAnalysis("t1", samples.after(10), ())
+SKIPPED = SkippedAnalysis("t1", samples.after(10))
 
 LABELS = LabelNames()
 

@@ -128,9 +128,8 @@ def _suspend(facts: RestFacts, *, has_passed_start: bool) -> Suspension:
 
     Pullback watches no ConfigMap, and may not read a Secret.
     """
-    canary, workload, present = facts.canary, facts.workload, facts.canary.current_suspension
+    canary, workload = facts.canary, facts.workload
     is_plain = workload is not None and workload.config_sources == NO_SOURCES and not workload.pending_rollout
     may_blind = is_plain and facts.is_template_known and not canary.declares_suspension
     switch = Switch.SUSPEND if may_blind else Switch.READY_THRESHOLD
-    original = present.original if present is not None and present.switch is switch else None
-    return Suspension(canary.release, has_passed_start or _has_passed_start(canary), switch, original)
+    return Suspension(canary.release, has_passed_start or _has_passed_start(canary), switch)

@@ -10,7 +10,7 @@ import enum
 from typing import NamedTuple
 
 from daemon.model.canary import Canary
-from daemon.model.webhook_copy import WebhookCopy
+from daemon.model.webhook_copy import WebhookCopy, select_usable
 
 _RESTORATIONS_UNDER_GITOPS = 1
 _RESTORATIONS = 10
@@ -32,12 +32,13 @@ class Upkeep(NamedTuple):
 
 def plan(canary: Canary, *, is_protected: bool) -> Upkeep | None:
     """``is_protected`` decides only about the first copy."""
-    copy, present = canary.webhook_copy, canary.own_webhooks
+    copy = canary.webhook_copy
+    present = select_usable(canary.own_webhooks, canary.ref.namespace)
     if copy is None:
         return Upkeep(Step.STORE, WebhookCopy(present, canary.detection_acts)) if present and is_protected else None
     if copy.follows_annotation and not canary.detection_acts:
         return Upkeep(Step.END, copy)
-    if not copy.find_lost(present):
+    if not copy.find_lost(canary.own_webhooks):
         current = dataclasses.replace(copy, webhooks=present, follows_annotation=canary.detection_acts)
         return None if current == copy else Upkeep(Step.STORE, current)
 

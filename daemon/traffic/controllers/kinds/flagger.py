@@ -274,7 +274,7 @@ def _plan_before_failed(state: CleanupInput, cleanup: Cleanup, canary: Canary) -
         # Flagger checks stable's pods before it looks for a new revision. If its deadline fails the release there, it
         # stores the present template as the failed one, and never analyses it.
         return Wait()
-    if canary.saved_progress_deadline is not None or canary.progress_deadline == SHORT_DEADLINE_SECONDS:
+    if canary.progress_deadline == SHORT_DEADLINE_SECONDS:
         return Wait()  # an earlier change is not restored yet, or the deadline is already short
     left = state.options.shorten_progress_deadline_after - (state.now - zeroed_at).total_seconds()
     if left > 0:

@@ -27,10 +27,9 @@ from daemon.kubernetes.records.rollback_client import KubernetesRollbackClient
 from daemon.kubernetes.workloads.deployments import read_deployment
 from daemon.kubernetes.workloads.workload_client import (
     KEDA_PAUSED,
-    KEDA_PAUSED_REPLICAS,
-    ORIGINAL_VALUE,
     KubernetesWorkloadClient,
 )
+from daemon.model import loans
 from daemon.model.canary import CanaryRef, Controller, Workload
 from daemon.model.rollback import RollbackPhase
 from daemon.model.rollback_status import Cleanup, CleanupState, PausedAutoscaler
@@ -47,6 +46,7 @@ from tests.support.cluster.canary_setup import AUTOSCALERS, CANARIES, DEPLOYMENT
 from tests.support.cluster.daemon_runner import configuration
 
 SCALED_OBJECTS = "/apis/keda.sh/v1alpha1/namespaces/{}/scaledobjects"
+KEDA_PAUSED_REPLICAS = "autoscaling.keda.sh/paused-replicas"
 
 BEHAVIORS: dict[str, Json | None] = {
     "none": None,
@@ -148,7 +148,8 @@ async def test_an_autoscaler_is_paused_and_restored_exactly(autoscaler_setup: Au
         paused = await autoscaler_setup.read_autoscaler(scaler)
         assert paused["spec"]["behavior"]["scaleUp"]["selectPolicy"] == "Disabled"
         assert paused["spec"] | {"behavior": None} == before["spec"] | {"behavior": None}
-        assert json.loads(paused["annotations"][ORIGINAL_VALUE]) == before["spec"].get("behavior")
+        mark = json.loads(paused["annotations"][loans.SCALE_UP.annotation])
+        assert mark["original"] == (BEHAVIORS[behavior] and "Min")
         assert await autoscaler_setup.workloads.list_autoscalers(await autoscaler_setup.workload()) == ()
         assert await autoscaler_setup.workloads.list_paused_autoscalers(await autoscaler_setup.workload()) == (scaler,)
     for _ in range(2):
@@ -165,7 +166,8 @@ async def test_a_scaled_object_is_paused_and_restored_exactly(autoscaler_setup: 
     for _ in range(2):
         await autoscaler_setup.workloads.pause_autoscaler(autoscaler_setup.canary, scaler)
         paused = await autoscaler_setup.read_autoscaler(scaler)
-        assert paused["annotations"] == {"team": "shop", KEDA_PAUSED_REPLICAS: "0", ORIGINAL_VALUE: "null"}
+        assert json.loads(paused["annotations"].pop(loans.PAUSED_REPLICAS.annotation))["original"] is None
+        assert paused["annotations"] == {"team": "shop", KEDA_PAUSED_REPLICAS: "0"}
         assert paused["spec"] == before["spec"]
         assert await autoscaler_setup.workloads.list_autoscalers(await autoscaler_setup.workload()) == ()
         assert await autoscaler_setup.workloads.list_paused_autoscalers(await autoscaler_setup.workload()) == (scaler,)
@@ -216,7 +218,7 @@ async def test_an_autoscaler_with_an_invalid_annotation_is_resumed(autoscaler_se
     before = await autoscaler_setup.read_autoscaler(scaler)
     await autoscaler_setup.workloads.pause_autoscaler(autoscaler_setup.canary, scaler)
     await autoscaler_setup.setup.merge(
-        AUTOSCALERS, "podinfo", {"metadata": {"annotations": {ORIGINAL_VALUE: "{no json"}}}
+        AUTOSCALERS, "podinfo", {"metadata": {"annotations": {loans.SCALE_UP.annotation: "{no json"}}}
     )
     await autoscaler_setup.workloads.restore_autoscaler(autoscaler_setup.canary, scaler)
     assert await autoscaler_setup.read_autoscaler(scaler) == before

@@ -349,7 +349,7 @@ async def test_two_replicas_suspend_the_owner_once(fault_setup: FaultSetup) -> N
         async with gitops_setup.run_controller(fault_setup.setup, KUSTOMIZATION) as controller:
             await controller.wait_for_writes(1)
             await gitops_setup.wait_for_follow_up(fault_setup.setup, "Suspended")
-        assert fault_setup.calls("patch") == 1
+        assert fault_setup.calls("patch") == 2, "the suspension, and the hand-over of its field"
         await gitops_setup.deploy_next_version(fault_setup.setup)
         await gitops_setup.wait_for_follow_up(fault_setup.setup, "Done")
 

@@ -7,7 +7,8 @@ import json
 import pytest
 
 from daemon.release.flagger import rest_task
-from tests.support.cluster.canary_setup import DEPLOYMENTS
+from tests.support.cluster import manifest_tools
+from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.protected_flagger import protected_flagger
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, ScriptedVerdicts
@@ -61,15 +62,24 @@ async def test_each_strike_ends_at_the_first_step(flagger, verdicts):
 
 
 async def test_with_a_config_map_flagger_keeps_looking_for_a_fix(flagger, verdicts, setup):
-    """The team's own threshold returns afterwards."""
+    """The team's own threshold returns afterwards, and its next apply can remove it."""
+
+    async def apply(**analysis):
+        body = {"apiVersion": "flagger.app/v1beta1", "kind": "Canary", "metadata": {"name": "podinfo"}}
+        body["spec"] = {"analysis": {"threshold": 5, **analysis}}
+        assert (
+            await manifest_tools.apply_on_server(setup.http, f"{CANARIES.format(setup.namespace)}/podinfo", body) == 200
+        )
+
     container = {"name": "podinfo", "image": "podinfo:1", "envFrom": [{"configMapRef": {"name": "settings"}}]}
     await setup.create("/api/v1/namespaces/{}/configmaps", {"metadata": {"name": "settings"}, "data": {"a": "b"}})
     await setup.merge(DEPLOYMENTS, "podinfo", {"spec": {"template": {"spec": {"containers": [container]}}}})
-    await flagger.change(analysis={"canaryReadyThreshold": 75})
+    await apply(canaryReadyThreshold=75)
     await strike(flagger, verdicts, NOT_READY)
     await end_strike(flagger, verdicts, (None, 75))
     await flagger.system.tick_until("Succeeded")
-    assert flagger.migrations == 1
+    await apply()
+    assert (flagger.migrations, await flagger.switches()) == (1, RUNNING)
 
 
 async def test_a_fix_gets_its_own_webhook_and_no_weight_before_it(flagger, verdicts):
@@ -100,6 +110,15 @@ async def test_a_team_takes_the_suspension_over_with_its_manifest(flagger, verdi
     await end_strike(flagger, verdicts, SUSPENDED)
     await asyncio.sleep(1)
     assert (await flagger.switches(), await flagger.weight()) == (SUSPENDED, 0)
+
+
+async def test_a_copy_that_a_person_applies_in_a_strike_keeps_no_suspension(flagger, verdicts, setup):
+    await strike(flagger, verdicts)
+    saved = manifest_tools.save(await flagger.read())
+    saved["spec"]["analysis"]["threshold"] = 9
+    assert await manifest_tools.apply_on_client(setup.http, f"{CANARIES.format(setup.namespace)}/podinfo", saved) == 200
+    await end_strike(flagger, verdicts)
+    assert await flagger.weight() == 5
 
 
 @pytest.mark.parametrize(("has_webhook", "weight"), [(True, 5), (False, 0)])

@@ -83,6 +83,18 @@ async def test_a_team_ends_the_protection(flagger, setup, pullback, by):
     assert await flagger.names() == ["migrate"]
 
 
+@pytest.mark.parametrize("source", ["another namespace", "another object"])
+async def test_a_copied_annotation_restores_no_webhook(flagger, setup, source):
+    copy = json.loads((await flagger.annotations())["pullback.dev/webhooks"])
+    if source == "another object":
+        copied = json.dumps(copy | {"object": f"{setup.namespace}/cart"})
+    else:  # as 0.12.0 has stored it, without its object
+        copied = json.dumps({"webhooks": copy["webhooks"]}).replace(f"//{setup.namespace}:", "//staging:")
+    await flagger.change(annotations={"pullback.dev/webhooks": copied}, analysis={"webhooks": None})
+    await asyncio.sleep(1)
+    assert await flagger.names() == []
+
+
 async def test_an_annotation_alone_gets_no_password(cluster, setup, tmp_path):
     async with protected_flagger(cluster, setup, tmp_path) as flagger:
         await flagger.change(annotations={"pullback.dev/webhooks": None}, analysis={"webhooks": None})

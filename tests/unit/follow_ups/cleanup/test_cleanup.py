@@ -8,8 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from daemon.follow_ups.cleanup.policy import plan_cleanup
-from daemon.model.canary import Canary, CanaryPhase, Controller, ReportedTraffic, SavedDeadline
+from daemon.model.canary import Canary, CanaryPhase, Controller, ReportedTraffic
 from daemon.model.gate import WebhookType
+from daemon.model.loans import DEADLINE, INTERVAL
 from daemon.model.rollback import Rollback, RollbackPhase, Timeline
 from daemon.model.rollback_status import (
     Cleanup,
@@ -19,7 +20,7 @@ from daemon.model.rollback_status import (
     EvidenceRecord,
     PausedAutoscaler,
 )
-from daemon.model.steps import RestoreReplicas, ScaleCanaryToZero, Wait
+from daemon.model.steps import Borrow, GiveBack, RestoreReplicas, ScaleCanaryToZero, Wait
 from daemon.model.suspension import Suspension, Switch
 from daemon.traffic.controllers.cleanup_steps import (
     CleanupInput,
@@ -31,7 +32,7 @@ from daemon.traffic.controllers.cleanup_steps import (
     ResumeAutoscalers,
 )
 from daemon.traffic.controllers.early_pass import is_pass_due, plan_interval
-from daemon.traffic.controllers.progress_deadline import RestoreDeadline, ShortenDeadline, plan_orphan_restore
+from daemon.traffic.controllers.progress_deadline import has_orphaned_deadline
 from daemon.util.parsing.formats import parse_duration
 from tests.support.builders import samples
 
@@ -158,7 +159,7 @@ PLANNED_OVERRIDE = dataclasses.replace(
 ACTIVE_OVERRIDE = dataclasses.replace(
     PLANNED_OVERRIDE, deadline_override=DeadlineOverride(600, samples.after(77), set_at=samples.after(78))
 )
-SHORT_DEADLINE: dict[str, Any] = {"progress_deadline": 1, "saved_progress_deadline": SavedDeadline(600)}
+SHORT_DEADLINE: dict[str, Any] = {"progress_deadline": 1, "borrowed": frozenset({DEADLINE})}
 """A canary with a shortened deadline and its saved value."""
 
 
@@ -172,7 +173,7 @@ def test_the_original_deadline_is_recorded_before_it_is_shortened() -> None:
     assert cleanup.state is CleanupState.DEADLINE_SHORTENED
     assert cleanup.deadline_override == DeadlineOverride(600, samples.after(80))
     step = plan_cleanup(state(options=SHORTENING, workload=NOT_READY, canary=canary, record=record(cleanup)))
-    assert step == ShortenDeadline(600)
+    assert step == Borrow(DEADLINE)
 
 
 def test_the_deadline_is_shortened_only_if_enabled_and_pods_are_not_ready() -> None:
@@ -188,27 +189,17 @@ def test_the_deadline_is_shortened_only_if_enabled_and_pods_are_not_ready() -> N
         {"workload": samples.workload(template_hash="t2", ready_replicas=0)},
         {"record": record(ACTIVE_OVERRIDE, phase=RollbackPhase.COMPLETED)},
         {"canary": samples.canary(CanaryPhase.SUCCEEDED, **SHORT_DEADLINE)},
-        {"canary": failed(progress_deadline=1)},
     ],
 )
 def test_the_deadline_is_always_restored(changes: dict[str, Any]) -> None:
     plain = {"canary": samples.canary(**SHORT_DEADLINE), "workload": NOT_READY, "record": record(ACTIVE_OVERRIDE)}
-    assert plan_cleanup(state(**(plain | changes))) == RestoreDeadline(1, 600)
+    assert plan_cleanup(state(**(plain | changes))) == GiveBack(DEADLINE)
 
 
-def test_a_deadline_that_was_not_set_is_removed_again() -> None:
-    lent = dataclasses.replace(
-        ACTIVE_OVERRIDE, deadline_override=DeadlineOverride(None, samples.after(77), set_at=samples.after(78))
-    )
-    canary = failed(progress_deadline=1, saved_progress_deadline=SavedDeadline(None))
-    assert plan_cleanup(state(record=record(lent), canary=canary)) == RestoreDeadline(1, None)
-
-
-def test_a_deadline_that_another_client_has_set_stays() -> None:
-    saved = failed(progress_deadline=300, saved_progress_deadline=SavedDeadline(600))
-    assert plan_cleanup(state(record=record(ACTIVE_OVERRIDE), canary=saved)) == RestoreDeadline(300, 300)
+@pytest.mark.parametrize("seconds", [300, 1])
+def test_a_deadline_that_another_client_has_set_stays(seconds: int) -> None:
     cleanup = recorded_cleanup(
-        plan_cleanup(state(record=record(ACTIVE_OVERRIDE), canary=failed(progress_deadline=300)))
+        plan_cleanup(state(record=record(ACTIVE_OVERRIDE), canary=failed(progress_deadline=seconds)))
     )
     assert cleanup.deadline_override is not None
     assert cleanup.deadline_override.restored_at == samples.after(80)
@@ -239,7 +230,7 @@ def test_a_new_leader_shortens_a_recorded_deadline() -> None:
         step = plan_cleanup(
             state(record=record(PLANNED_OVERRIDE), canary=canary, workload=NOT_READY, now=samples.after(late))
         )
-        assert step == ShortenDeadline(600)
+        assert step == Borrow(DEADLINE)
 
 
 def test_a_recorded_override_ends_if_another_client_changes_the_deadline() -> None:
@@ -251,16 +242,9 @@ def test_a_recorded_override_ends_if_another_client_changes_the_deadline() -> No
 
 def test_a_client_that_keeps_restoring_the_deadline_wins() -> None:
     back = {"canary": samples.canary(progress_deadline=600), "workload": NOT_READY, "record": record(ACTIVE_OVERRIDE)}
-    assert plan_cleanup(state(**back)) == ShortenDeadline(600)
+    assert plan_cleanup(state(**back)) == Borrow(DEADLINE)
     cleanup = recorded_cleanup(plan_cleanup(state(**back, now=samples.after(100))))
     assert not cleanup.needs_restore
-
-
-def test_the_saved_value_is_removed_if_a_client_restores_only_the_deadline() -> None:
-    canary = samples.canary(progress_deadline=600, saved_progress_deadline=SavedDeadline(600))
-    back = {"canary": canary, "workload": NOT_READY, "record": record(ACTIVE_OVERRIDE)}
-    assert plan_cleanup(state(**back)) == ShortenDeadline(600)
-    assert plan_cleanup(state(**back, now=samples.after(100))) == RestoreDeadline(600, 600)
 
 
 @pytest.mark.parametrize(
@@ -280,23 +264,14 @@ def test_a_short_deadline_is_not_recorded_as_the_original(canary: Canary) -> Non
 
 def test_a_short_deadline_without_a_record_is_restored() -> None:
     short = samples.canary(**SHORT_DEADLINE)
-    assert plan_orphan_restore(short, []) == RestoreDeadline(1, 600)
-    assert plan_orphan_restore(short, [record(None), record(WAITING)]) == RestoreDeadline(1, 600)
-    assert plan_orphan_restore(
-        samples.canary(progress_deadline=1, saved_progress_deadline=SavedDeadline(None)), []
-    ) == (RestoreDeadline(1, None))
-
-
-def test_without_a_record_only_the_saved_value_of_a_changed_deadline_is_removed() -> None:
-    changed = samples.canary(progress_deadline=300, saved_progress_deadline=SavedDeadline(600))
-    assert plan_orphan_restore(changed, []) == RestoreDeadline(300, 300)
+    assert has_orphaned_deadline(short, [])
+    assert has_orphaned_deadline(short, [record(None), record(WAITING)])
 
 
 def test_deadlines_with_a_record_or_without_a_saved_value_are_not_changed() -> None:
-    assert plan_orphan_restore(samples.canary(**SHORT_DEADLINE), [record(ACTIVE_OVERRIDE)]) is None
-    assert plan_orphan_restore(samples.canary(**SHORT_DEADLINE), [record(PLANNED_OVERRIDE), record(None)]) is None
-    assert plan_orphan_restore(samples.canary(progress_deadline=1), []) is None
-    assert plan_orphan_restore(None, []) is None
+    assert not has_orphaned_deadline(samples.canary(**SHORT_DEADLINE), [record(ACTIVE_OVERRIDE)])
+    assert not has_orphaned_deadline(samples.canary(**SHORT_DEADLINE), [record(PLANNED_OVERRIDE), record(None)])
+    assert not has_orphaned_deadline(samples.canary(progress_deadline=1), [])
 
 
 # -- without a controller
@@ -439,7 +414,7 @@ def test_the_target_of_flagger_is_scaled_only_after_it_has_accepted_the_failure(
         assert (phase, revision, template, at_zero) == (CanaryPhase.FAILED, "rev2", "t1", True)
         assert status_weight != 100
         assert raised_at == 0.0
-    assert not isinstance(step, ShortenDeadline | RestoreDeadline), "the record stores the original deadline first"
+    assert not isinstance(step, Borrow | GiveBack), "the record stores the original deadline first"
 
 
 # -- in an outage
@@ -486,10 +461,12 @@ def test_the_early_pass_waits_until_flagger_runs_again(switch):
 
 @pytest.mark.parametrize("interval", ["", "1m", "45s", "1m30s"])
 def test_the_interval_of_flagger_changes_by_a_millisecond_and_returns(interval):
-    changed = plan_interval(samples.canary(analysis_interval=interval), is_due=True).interval
+    assert plan_interval(samples.canary(analysis_interval=interval), is_due=True) == Borrow(INTERVAL)
+    changed = INTERVAL.choose_value(interval or None)
     assert parse_duration(changed) == pytest.approx(parse_duration(interval or "1m") + 0.001)
-    assert plan_interval(samples.canary(analysis_interval=changed), is_due=True) is None
-    assert plan_interval(samples.canary(analysis_interval=changed), is_due=False).interval == (interval or None)
+    borrowed = samples.canary(analysis_interval=changed, borrowed=frozenset({INTERVAL}))
+    assert plan_interval(borrowed, is_due=True) is None
+    assert plan_interval(borrowed, is_due=False) == GiveBack(INTERVAL)
 
 
 @pytest.mark.parametrize(
@@ -510,7 +487,7 @@ def test_the_deadline_is_short_only_for_the_template_that_flagger_analyses(analy
     )
     assert isinstance(plan_cleanup(outage), RecordCleanup) is is_shortened
     planned = record(dataclasses.replace(WAITING, deadline_override=DeadlineOverride(None, samples.after(79))))
-    assert isinstance(plan_cleanup(dataclasses.replace(outage, record=planned)), ShortenDeadline) is is_shortened
+    assert isinstance(plan_cleanup(dataclasses.replace(outage, record=planned)), Borrow) is is_shortened
 
 
 @pytest.mark.parametrize("canary", [failed(), without_controller()], ids=["Flagger", "no controller"])

@@ -98,7 +98,7 @@ def test_who_determines_the_weight(name: str) -> None:
 
 
 def test_a_revert_has_no_analysis() -> None:
-    skipped = SkippedAnalysis("t1", samples.after(60), ())
+    skipped = SkippedAnalysis("t1", samples.after(60))
     health = read_health(samples.canary(analysis_skipped=skipped), None, 0, OPEN)
     assert health.state is HealthState.PROGRESSING
     assert health.next_step.startswith("Wait for the end of the revert.")
@@ -106,7 +106,7 @@ def test_a_revert_has_no_analysis() -> None:
 
 
 def test_a_full_promotion_is_not_called_a_revert():
-    canary = samples.canary(analysis_skipped=SkippedAnalysis("t2", samples.after(60), ()))
+    canary = samples.canary(analysis_skipped=SkippedAnalysis("t2", samples.after(60)))
     assert read_health(canary, workload=samples.workload()).why == "A person has skipped the remaining steps."
 
 

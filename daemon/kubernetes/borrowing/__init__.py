@@ -1,0 +1,1 @@
+"""Borrows the fields of ``daemon.model.loans``, and gives them back. Start with ``marks``."""

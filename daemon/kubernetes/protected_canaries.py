@@ -1,0 +1,40 @@
+"""Remembers which canaries of a namespace are protected, in the ConfigMap ``pullback-protected`` there.
+
+All other marks of a protection are on the team's objects, and ``kubectl replace`` removes them without a trace.
+Each key is the name of a canary. Its value has the options of ``pullback protect`` that restore the protection.
+"""
+
+import dataclasses
+from collections.abc import Mapping
+
+from daemon.kubernetes.client import KubernetesClient
+from daemon.model.resources import CONFIG_MAPS
+from daemon.traffic.ownership import Actor
+from daemon.util import errors
+from daemon.util.parsing.lenient import string_map
+
+CONFIG_MAP = "pullback-protected"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class ProtectedCanaries:
+    """Implements ``ProtectionMemory``."""
+
+    client: KubernetesClient
+
+    async def read(self, namespace: str) -> dict[str, str]:
+        try:
+            return string_map((await self.client.get(CONFIG_MAPS, namespace, CONFIG_MAP)).get("data"))
+        except errors.NotFound:
+            return {}
+
+    async def write(self, namespace: str, entries: Mapping[str, str | None]) -> None:
+        """None removes an entry."""
+        actor = Actor(namespace)
+        try:
+            await self.client.merge(actor, CONFIG_MAPS, namespace, CONFIG_MAP, {"data": entries})
+        except errors.NotFound:
+            if data := string_map(entries):
+                metadata = {"name": CONFIG_MAP, "labels": {"app.kubernetes.io/managed-by": "pullback"}}
+                body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
+                await self.client.create(actor, CONFIG_MAPS, namespace, body)

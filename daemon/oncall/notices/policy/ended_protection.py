@@ -1,0 +1,37 @@
+"""Decides from a canary's object whether it still has the protection that a team has given to it (invariant 29)."""
+
+import re
+
+from daemon.model.canary import Canary
+from daemon.model.gate import WebhookType
+from daemon.model.resources import FLAGGER_CANARY
+
+_DEFAULT_INSTALLATION = "pullback/pullback"
+_OPTION = re.compile(r"--gates\b|--installation=[a-z0-9.-]{1,63}/[a-z0-9.-]{1,253}")
+
+
+def is_kept(canary: Canary, *, settings_act: bool) -> bool:
+    """``settings_act``: the detection acts on this canary without an annotation."""
+    # Webhooks that a deployment has removed return from their copy.
+    has_webhooks = bool(canary.own_webhooks) or canary.webhook_copy is not None
+    return (canary.detection_acts or settings_act) and (has_webhooks or canary.object_kind != FLAGGER_CANARY)
+
+
+def is_on_object(canary: Canary) -> bool:
+    """Whether a deployment could take the protection away. One that only the settings give needs no memory."""
+    return canary.detection_acts or canary.webhook_copy is not None
+
+
+def write_options(canary: Canary) -> str:
+    """The options of ``pullback protect`` that give the canary its present protection."""
+    webhooks = canary.webhook_copy.webhooks if canary.webhook_copy is not None else canary.own_webhooks
+    options = {
+        "--gates": any(webhook.get("type") == WebhookType.CONFIRM_ROLLOUT for webhook in webhooks),
+        f"--installation={canary.installation}": canary.installation not in {"", _DEFAULT_INSTALLATION},
+    }
+    return read_options(" ".join(option for option, applies in options.items() if applies))
+
+
+def read_options(stored: str) -> str:
+    """Everybody in the namespace can change the stored text, and people paste it into a shell."""
+    return " ".join(_OPTION.findall(stored)[:2])
