@@ -49,10 +49,11 @@ class _Logs(Logs):
 class Replicas:
     """``port`` is that of the Service. ``problems`` are the unexpected exceptions of the daemon."""
 
-    def __init__(self, loop, api, folder):
+    def __init__(self, loop, api, folder, groups=frozendict()):
         self._loop, self._tasks = loop, []
-        self._settings = daemon_runner.configuration(api.kubeconfig(folder / "kubeconfig"), folder, **SETTINGS)
+        self.settings = daemon_runner.configuration(api.kubeconfig(folder / "kubeconfig"), folder, **SETTINGS | groups)
         self.running, self.problems, self.port = [], [], free_port()
+        self.stops = 0
         loop.add_service(("127.0.0.1", self.port), self._choose)
 
     def _choose(self):
@@ -69,14 +70,13 @@ class Replicas:
 
     async def _run(self, replica):
         dependencies = Dependencies(JumpingClock(self._loop, replica.process.name), self._loop, replica.process.name)
-        async with runtime.start_daemon(
-            self._settings, replica.lifecycle, _Logs(self.problems), dependencies
-        ) as server:
+        async with runtime.start_daemon(self.settings, replica.lifecycle, _Logs(self.problems), dependencies) as server:
             replica.port = server.port
             await replica.lifecycle.run()
 
     def stop(self, replica, *, crash):
         self.running.remove(replica)
+        self.stops += 1
         if crash:
             replica.process.crash()
         replica.lifecycle.stop()

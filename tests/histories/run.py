@@ -6,6 +6,7 @@ import contextvars
 import dataclasses
 import functools
 import gc
+import io
 import json
 import random
 import tempfile
@@ -34,6 +35,7 @@ from tests.histories.applications import (
 )
 from tests.histories.clocks import JumpingClock, WrongClock
 from tests.histories.history import History
+from tests.histories.loans import LOAN_HISTORIES, SCALED_OBJECTS, TEAMS, LoanHistory, run_uninstall
 from tests.histories.no_router import ROLLOUTS_WITHOUT_ROUTER, NoRouterHistory
 from tests.histories.pipelines import PipelineHistory
 from tests.histories.replicas import Replicas
@@ -60,7 +62,7 @@ def run_seed(seed):
     with tempfile.TemporaryDirectory(prefix="pullback-histories-") as folder:
         try:
             runs = (HISTORIES, Run), (PIPELINES, PipelineRun), (len(SERVICES), ServiceRun)
-            runs += ((ROLLOUTS_WITHOUT_ROUTER, NoRouterRun),)
+            runs += ((ROLLOUTS_WITHOUT_ROUTER, NoRouterRun), (LOAN_HISTORIES, LoanRun))
             return [failure for run in runs for failure in simulate(seed, Path(folder), *run)]
         except Exception as error:  # noqa: BLE001 - reported with its seed; the other seeds still run
             return [Failure("the run", [repr(error)], traceback.format_exc().splitlines())]
@@ -68,6 +70,8 @@ def run_seed(seed):
 
 def simulate(seed, folder, histories=HISTORIES, run_type=None):
     """Returns the failures of the run."""
+
+    run_type = run_type or Run
 
     async def main(loop):
         namespaces = [f"team-{number}" for number in range(histories)]
@@ -79,7 +83,8 @@ def simulate(seed, folder, histories=HISTORIES, run_type=None):
             aiohttp.ClientSession() as http,
             Flagger(api.url, now=WrongClock(loop, "flagger").now) as flagger,
         ):
-            run = (run_type or Run)(loop, api, flagger, http, Replicas(loop, api, folder), ScriptedVerdicts(patched))
+            replicas = Replicas(loop, api, folder, run_type.SETTINGS)
+            run = run_type(loop, api, flagger, http, replicas, ScriptedVerdicts(patched))
             return await run.play(namespaces)
 
     random.seed(seed)
@@ -102,6 +107,8 @@ class _OrderedSet(dict):
 
 class Run:
     WATCHED = (ROUTES, ROLLBACKS, DEPLOYMENTS, CANARIES, ROLLOUTS, REPLICA_SETS)
+    SETTINGS = frozendict()
+    """Replaces groups of the settings of the replicas."""
     SETTLE_SECONDS = 10
     """After a fault of the cluster, the replicas need this time to observe everything again."""
 
@@ -137,6 +144,7 @@ class Run:
             callback()
         self.api.faults.clear()
         self.calm.set()
+        self.calm_at = self.loop.time()
         await playing
         await self.replicas.close()
         failures = [
@@ -248,6 +256,31 @@ class NoRouterRun(Run):
 
     def create_history(self, _number, namespace):
         return NoRouterHistory(self, namespace)
+
+
+class LoanRun(Run):
+    """People handle their objects while Pullback borrows fields. The uninstall ends the run."""
+
+    WATCHED = (*Run.WATCHED, SCALED_OBJECTS)
+    SETTINGS = frozendict(notices={"channels": {"events": {"kind": "kubernetes-events"}}})
+
+    async def play(self, namespaces):
+        metadata = {"namespace": "default", "name": "pullback"}
+        self.api.create(
+            {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"pullback.yaml": "{}"}}
+        )
+        self._waiting = asyncio.Barrier(len(namespaces))
+        with contextlib.redirect_stdout(io.StringIO()) as self._output, contextlib.redirect_stderr(self._output):
+            return await super().play(namespaces)
+
+    def create_history(self, number, namespace):
+        return LoanHistory(self, TEAMS[number % len(TEAMS)](self, namespace))
+
+    async def uninstall_when_all_wait(self):
+        await self.calm.wait()
+        if await self._waiting.wait() == 0 and await run_uninstall(self.replicas):
+            self.replicas.problems.append(f"the uninstall has failed: {self._output.getvalue().splitlines()[-1]}")
+        await self._waiting.wait()
 
 
 def _trace(writes):
