@@ -17,7 +17,7 @@ from daemon.model.canary import Canary, CanaryRef
 from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.resources import Resource
 from daemon.model.rollback import RollbackFilter, RollbackPhase, Trigger
-from daemon.model.route import list_zero_patches
+from daemon.model.route import describe_session_paths, list_zero_patches
 from daemon.monitoring.alertmanager.alert_delivery import describe_not_given
 from daemon.monitoring.alertmanager.alerts import BadRequestError, parse_saved_alerts
 from daemon.rollback.policy import evaluation, messages, preconditions
@@ -181,10 +181,14 @@ def run_plan(options: argparse.Namespace) -> int:
         table = "\n".join(map(_format_patch, document))
     elif unread:
         table = f"# Pullback cannot read the routes of {unread}; in a rollback, {controller.texts.stop}"
+    elif raised := ", ".join(str(route.ref) for route in routes if not route.at_zero):
+        table = f"# No command takes the users away, because Pullback finds no safe change of {raised}. Edit it."
     elif routes:
         table = f"{ref} is at 0% on every route: " + ", ".join(str(route.ref) for route in routes)
     else:
         table = f"no route sends requests to {ref}"
+    if sticky := describe_session_paths(routes):
+        table += f"\n# {sticky} keeps sessions with the canary at weight 0. No printed command ends them."
     if missing := messages.describe_missing_command(canary, unread):
         table += f"\n# {missing}"
     if not is_complete:

@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 from tests.support.builders import alb_ingresses as alb
 from tests.support.builders import objects as builders
 from tests.support.cluster import team_pipeline
@@ -63,6 +65,20 @@ async def test_the_proof_waits_while_argo_rollouts_finds_another_weight_at_the_l
         await eventually(is_waiting)
         await verify(True)
         await setup.record("Proved")
+
+
+@pytest.mark.parametrize(
+    ("weight", "options", "expected"),
+    [("5", {}, "No command takes the users away"), (0, alb.STICKY, "actions.root keeps sessions with the canary")],
+)
+async def test_plan_says_what_no_command_can_close(setup, pullback, weight, options, expected):
+    action = alb.action("root", alb.group(CANARY, weight), alb.group(STABLE, 100), **options)
+    await setup.create(SHAPE.collection, alb.ingress("cart", action, alb.path("root"), namespace=setup.namespace))
+
+    code, out, err = await pullback("plan", "cart", "-n", setup.namespace)
+
+    assert code == 0, err
+    assert expected in out
 
 
 async def fire(team):
