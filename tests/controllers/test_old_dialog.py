@@ -3,10 +3,11 @@
 import datetime
 import json
 import shlex
+import signal
 
 import pytest
 
-from tests.controllers.drivers import Flagger
+from tests.controllers.drivers import DRIVERS, Flagger
 from tests.controllers.real_release import NAME, collection, now
 from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.daemon_with_flagger import get_canary
@@ -83,3 +84,19 @@ async def test_new_data_in_a_config_map_is_another_version(release):
     await release.setup.merge(CONFIG_MAPS, "settings", {"data": {"url": "https://b"}})
     await release.command("rollback", "--reason", "test", "--revision", shown["release"], exit_code=1)
     assert release.of_kind("Rollback") == []
+
+
+@pytest.mark.parametrize("name", ["argo-istio", "argo-workload-ref", "none-istio"])
+async def test_a_confirmation_ends_with_its_version_under_every_controller(start, pullback, name):
+    release = await start(DRIVERS[name])
+    await release.deploy("v9")
+    (shown,) = json.loads(await release.command("status", "-o", "json"))["canaries"]
+    assert shown["pending"] is None
+    await release.command("resume", "--revision", shown["release"])
+    if release.driver.program:
+        release.controller.send_signal(signal.SIGSTOP)
+    await release.driver.deploy(release, "v10")
+    code, _, errors = await pullback(
+        "rollback", NAME, "-n", release.namespace, "--reason", "test", "--revision", shown["release"]
+    )
+    assert (code, "the canary has version v10" in errors, release.of_kind("Rollback")) == (1, True, []), errors

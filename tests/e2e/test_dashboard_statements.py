@@ -122,6 +122,7 @@ async def test_without_a_daemon_the_next_step_is_to_start_it(chromium, release, 
         await page.get_by_role("link", name="Show the rollback").click()
         await expect(page.locator(".change")).to_have_text("50%, not at 0% yet")
         await expect(page.locator(".title")).to_contain_text("Version v2")
+        await expect(page.locator("main")).not_to_contain_text("is being rolled back")
 
 
 async def test_a_rollback_keeps_its_reason_and_its_headline_until_the_canary_is_deleted(chromium, release, tmp_path):

@@ -198,6 +198,9 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         step = Advice("Wait. They are removed as soon as stable can carry their load. Then deploy a corrected version.")
     elif is_under_way:
         users = "The rollback has begun." if weight == 0 else "The canary is not at 0% yet."
+        if record.trigger is Trigger.MANUAL and not record.is_accepted:
+            title = f"the rollback of {version} is requested"
+            users = "No daemon has accepted the rollback yet."
         step = Advice("Wait while Pullback sets the canary to 0%. Then deploy a corrected version.")
     elif weight:
         users = f"The canary still has {weight:g}% of the requests."

@@ -12,7 +12,7 @@ from daemon.cluster.correlation import versions
 from daemon.kubernetes.flagger import tracked_configs
 from daemon.model.account import Advice
 from daemon.model.canary import CanaryPhase
-from daemon.model.revision import RevisionPhase
+from daemon.model.revision import CanaryRevision, RevisionPhase
 from daemon.oncall.status.policy import deployed_version
 from daemon.oncall.status.query_service import CanaryStatus
 from daemon.revert.protocols import RevertClient
@@ -77,7 +77,7 @@ def refuse_rollback_of_stable(status: CanaryStatus, reason: str) -> RefusalError
     version = status.version_name or f"revision {status.canary.revision}"
     state = "is promoted" if status.canary.phase is CanaryPhase.SUCCEEDED else "has begun to replace stable"
     problem = f"{status.canary.ref}: {version} {state}, so a rollback cannot take it from its users"
-    return RefusalError(problem, offer_revert(status, Intent("revert", reason)))
+    return RefusalError(problem, _offer_revert(status, Intent("revert", reason)))
 
 
 async def add_live_config(status: CanaryStatus, reverts: RevertClient) -> CanaryStatus:
@@ -110,7 +110,7 @@ async def add_live_config(status: CanaryStatus, reverts: RevertClient) -> Canary
 
 def _offer(status: CanaryStatus, intent: Intent, seen: str | None) -> Offer:
     if intent.action == "revert" or (intent.action == "rollback" and _is_in_stable(status, seen)):
-        return offer_revert(status, intent._replace(action="revert"))
+        return _offer_revert(status, intent._replace(action="revert"))
     if intent.action == "rollback" and (status.weight != 0 or status.canary.is_under_analysis):
         share = "can still get requests" if not status.weight else f"still gets {status.weight:g}% of the requests"
         pods = ", also in pods of the earlier version" if status.deployed.has_earlier_pods else ""
@@ -122,25 +122,39 @@ def _offer(status: CanaryStatus, intent: Intent, seen: str | None) -> Offer:
     return Offer(Intent("status"), advice, status.deployed_release, status.deployed.name)
 
 
-def offer_revert(status: CanaryStatus, intent: Intent) -> Offer:
-    """Names its target if the log of versions has one. Without it, a revert only rolls back a newer canary."""
+def _offer_revert(status: CanaryStatus, intent: Intent) -> Offer:
+    """During a later release, a revert without a target would only roll that one back."""
     canary = status.canary
-    way_back = canary.configuration.lineage.way_back
-    is_logged = canary.is_under_analysis or status.deployed.is_unnamed
-    target = intent.target or status.last_good
-    if not target and way_back and is_logged and not canary.has_begun_promotion:
-        target = messages.name_target(canary, way_back[0])
-    return _build_offer(status, intent._replace(target=target), f"To bring {target or 'the last good version'} back")
+    has_later_release = (canary.is_under_analysis or status.deployed.is_unnamed) and not canary.has_begun_promotion
+    target = intent.target or (_name_earlier_stable(status) if has_later_release else status.last_good)
+    purpose = f"To bring {target or 'the last good version'} back"
+    if has_later_release and not target:
+        purpose = "To stop that version, or with --to VERSION to replace stable too"
+    return _build_offer(status, intent._replace(target=target), purpose)
+
+
+def _name_earlier_stable(status: CanaryStatus) -> str:
+    """The version before the one that serves. Empty if it is unknown, or if people have undone it."""
+    log = status.canary.configuration
+    if log.serving is not None:
+        return messages.name_target(status.canary, next(iter(log.lineage.way_back), None))
+    match _list_promoted(status):
+        case [serving, earlier, *_] if not (serving.milestones.is_undo or serving.images == earlier.images):
+            return ",".join(earlier.images)
+    return ""
+
+
+def _list_promoted(status: CanaryStatus) -> list[CanaryRevision]:
+    """The newest first."""
+    promoted = (record for record in status.revisions if record.phase is RevisionPhase.PROMOTED)
+    return sorted(promoted, key=lambda record: record.began_at, reverse=True)
 
 
 def _is_in_stable(status: CanaryStatus, seen: str | None) -> bool:
     """Whether the stable pods run the seen version, or are getting the one after it."""
     if status.canary.has_begun_promotion or status.canary.phase is CanaryPhase.SUCCEEDED:
         return True
-    revision = deployed_version.read_revision(seen or "")
-    promoted = [record for record in status.revisions if record.phase is RevisionPhase.PROMOTED]
-    serving = max(promoted, key=lambda record: record.began_at, default=None)
-    return serving is not None and serving.revision == revision
+    return any(record.revision == deployed_version.read_revision(seen or "") for record in _list_promoted(status)[:1])
 
 
 def _build_offer(status: CanaryStatus, intent: Intent, purpose: str) -> Offer:

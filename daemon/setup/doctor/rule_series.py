@@ -5,6 +5,7 @@ It covers the last hours too, because a canary has series only during a release.
 """
 
 import asyncio
+import contextlib
 import re
 from collections.abc import Mapping, Sequence
 
@@ -19,6 +20,8 @@ Series = Mapping[str, Sequence[Mapping[str, str]]]
 
 _PAST = "[6h:10m]"
 _PARALLEL_QUERIES = 4
+_MAX_SECONDS = 20.0
+"""For all queries together. A person waits, and a cluster can have rules for each of its canaries."""
 _TOKEN = re.compile(
     rf"{STRING}|(?P<comment>{COMMENT})|(?P<matchers>\{{(?:{STRING}|{COMMENT}|[^}}])*+\}})"
     r"|(?P<comparison>[=!<>]=|[<>])(?:\s*+bool\b)?"
@@ -28,7 +31,7 @@ _LABEL_TEMPLATE = re.compile(r"\{\{-?\s*(?:\$labels|\.Labels)\.(\w+)\s*-?\}\}")
 
 
 async def read_series(api: PrometheusApi, rules: Sequence[AlertingRule]) -> Series:
-    """A query that fails has no entry."""
+    """A query has no entry if it fails or comes too late, or if its series give the alert no label."""
     turns, found = asyncio.Semaphore(_PARALLEL_QUERIES), {}
 
     async def read(query: str) -> None:
@@ -39,8 +42,16 @@ async def read_series(api: PrometheusApi, rules: Sequence[AlertingRule]) -> Seri
             return
         found[query] = [string_map(at(one, "metric")) for one in sequence(at(data, "result"))]
 
-    await asyncio.gather(*map(read, {rule.query for rule in rules}))
+    queries = dict.fromkeys(rule.query for rule in rules if _has_labels_of_series(rule))
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(_MAX_SECONDS):
+            await asyncio.gather(*map(read, queries))
     return found
+
+
+def _has_labels_of_series(rule: AlertingRule) -> bool:
+    names = {*rule.labels, *rule.result_labels.names} - rule.selected_values.keys()
+    return not rule.result_labels.is_exact or any(map(rule.has_variable_label, names))
 
 
 def build_query(query: str) -> str:

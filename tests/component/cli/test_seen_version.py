@@ -5,7 +5,9 @@ import shlex
 
 import pytest
 
+from daemon.cli import seen_version
 from daemon.cli.output import terminal
+from daemon.util.errors import Rejected
 from tests.support.builders import objects as builders
 from tests.support.builders.analyses import STEEP
 from tests.support.cluster import argo_rollout_setup as argo
@@ -14,7 +16,7 @@ from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.cli_runner import read
 from tests.support.cluster.daemon_runner import eventually
 from tests.support.cluster.daemon_with_flagger import AT_5, run_with_flagger
-from tests.support.cluster.finish_setup import CANARY, STABLE, image
+from tests.support.cluster.finish_setup import CANARY, STABLE, image, phases
 from tests.support.cluster.revert_setup import image as read_image
 from tests.support.cluster.revert_setup import promoted
 from tests.support.cluster.settings_setup import BAD, CONFIG_MAPS, config_map, with_good_setting
@@ -211,3 +213,33 @@ async def test_revert_names_a_fix_that_was_deployed_during_its_question(
         code, _, errors = await pullback("revert", f"{setup.namespace}/podinfo", "--wait", "0")
         assert (code, "podinfo:3" in errors) == (1, True), errors
         assert await read_image(system, "podinfo") == "podinfo:3"
+
+
+async def test_without_a_log_the_records_name_the_target_of_the_offered_revert(cluster, setup, pullback, tmp_path):
+    name = f"{setup.namespace}/podinfo"
+    async with promoted(cluster, setup, tmp_path) as system:
+        await system.simulator.deploy("3")
+        await system.tick()
+        await system.tick_until("Succeeded")
+        seen = await system.revision()
+
+        async def is_recorded():
+            return (await phases(setup)).count("Promoted") == 2
+
+        await eventually(is_recorded)
+        await system.simulator.deploy("4")
+        _, _, errors = await pullback("rollback", name, "--reason", "slow", "--revision", seen)
+        code, _, errors = await pullback(*read_offer(errors), "--yes", "--wait", "0")
+        assert (code, await read_image(system, "podinfo")) == (0, "podinfo:2"), errors
+
+
+async def test_the_right_to_roll_back_is_enough_for_a_confirmation(setup, pullback, monkeypatch):
+    async def refuse(*_):
+        raise Rejected("cannot list deployments")
+
+    await setup.add_canary(revision="seen")
+    monkeypatch.setattr(seen_version, "read_status", refuse)
+    rollback = "rollback", f"{setup.namespace}/podinfo", "--reason", "test", "--wait", "0", "--revision"
+    assert ((await pullback(*rollback, "earlier"))[0], await setup.records()) == (1, [])
+    code, _, errors = await pullback(*rollback, "seen")
+    assert (code, "cannot check for a version that Flagger has not noticed" in errors) == (0, True), errors

@@ -139,7 +139,7 @@ export function Dialog({ question, canary, actions, ask, close }: Props) {
           <textarea rows={2} maxLength={1000} required={action.needsReason} value={reason} readOnly={isRunning} autofocus
             onInput={(event) => setReason(event.currentTarget.value)} /></label>
         {isRunning && <div ref={notice} class="notice" role="status" tabIndex={-1}>
-          In progress. <Text text={canary.health.why} quotes={canary.health.quotes} />
+          In progress. {action.name === "revert" && <Text text={canary.health.why} quotes={canary.health.quotes} />}
         </div>}
         {!isRunning && problem && <div ref={notice} class="notice bad lines" role="alert" tabIndex={-1}>
           <Text text={problem.text} quotes={[asked.reason]} />
