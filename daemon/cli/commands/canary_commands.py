@@ -129,7 +129,7 @@ async def _resume(
 
         async def plan() -> AnnotationChange:
             canary = await cluster.read_canary(settings, client, ref)
-            await seen_version.require(settings, client, canary, revision)
+            await seen_version.require(settings, client, canary, revision, Intent("resume", reason))
             changes = end_pause(canary)
             if canary.is_held:
                 changes |= holds.end_by_hand(canary, user)

@@ -30,7 +30,7 @@ class Intent(NamedTuple):
 
 
 OTHER_ACTION = Intent()
-"""An action that lets a release go on. Its refusal harms nobody, and the person must look at the new version first."""
+"""An action whose refusal harms nobody. The person must look at the new version first."""
 
 
 class Offer(NamedTuple):
@@ -116,8 +116,9 @@ def _offer(status: CanaryStatus, intent: Intent, seen: str | None) -> Offer:
         pods = ", also in pods of the earlier version" if status.deployed.has_earlier_pods else ""
         intent = intent._replace(reason=intent.reason or "harms-users")
         return _build_offer(status, intent, f"The canary {share}{pods}. To set it to 0%")
-    if intent.action == "pause":
-        return _build_offer(status, intent, "To pause that version")
+    # A paused Flagger can leave new data in a ConfigMap unnoticed, so only the offer has the name that resumes it.
+    if intent.action in {"pause", "resume"}:
+        return _build_offer(status, intent, f"To {intent.action} that version")
     advice = Advice("To see that version", messages.pullback_command("status", status.canary.ref))
     return Offer(Intent("status"), advice, status.deployed_release, status.deployed.name)
 

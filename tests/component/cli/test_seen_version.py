@@ -184,10 +184,11 @@ async def test_new_data_in_a_config_map_is_noticed_before_flagger_notices_it(clu
         seen = (await read_canary(pullback, name))["release"]
         assert (await pullback("resume", name, "--revision", seen))[0] == 0
         await setup.merge(CONFIG_MAPS, "settings", config_map("settings", BAD))
-        code, _, errors = await pullback("pause", name, "--revision", seen)
+        code, _, errors = await pullback("resume", name, "--revision", seen)
         assert (code, "3 with new data in configmap/settings" in errors) == (1, True), errors
+        resume = read_offer(errors)
+        assert (await pullback(*resume))[0] == 0
         await release.system.tick_until("Progressing")
-        resume = "resume", *read_offer(errors)[1:]
         assert (await pullback(*resume))[0] == 0, "the offer has the name that Flagger gives that release"
 
 

@@ -80,12 +80,13 @@ def find_failure(facts: StatusFacts) -> Iterator[Finding]:
         why = "Pullback has aborted the release."
         if facts.last_verdict.state is VerdictState.FAILING:
             why += f" {sentence(without_statistics(facts.last_verdict.evidence))}"
-    step = advice.DEPLOY_FIX
-    if facts.rollback is not None and facts.rollback.released_by and (canary.overrule or not facts.rollback.failure):
+    steps = [advice.DEPLOY_FIX]
+    if facts.rollback is not None and facts.rollback.released_by:
+        steps.append(advice.retry(canary, "To ship this version", is_rollback_active=False))
         if canary.overrule is not None:
             why = f"The version was rolled back. {rollbacks.describe_cause(facts.rollback)}"
-        step = advice.retry(canary, "To ship this version", is_rollback_active=False)
-    yield Finding(HealthState.ROLLED_BACK, _add_pending_fix(tell(why, step), facts), since)
+            steps.remove(advice.DEPLOY_FIX)
+    yield Finding(HealthState.ROLLED_BACK, _add_pending_fix(tell(why, *steps), facts), since)
 
 
 def _add_pending_fix(account: Account, facts: StatusFacts) -> Account:
