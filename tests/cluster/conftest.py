@@ -33,6 +33,7 @@ NEED_TRAEFIK = [
         "stories",
         "teams",
         "tutorial",
+        "uninstall",
         "upgrade",
         "upgrade_in_incidents",
     )

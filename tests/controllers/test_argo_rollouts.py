@@ -270,6 +270,9 @@ async def test_a_rollback_window_does_not_bring_a_rolled_back_version_back(start
     assert (release.of_kind("Rollback")[-1]["status"]["phase"], release.percent("v3")) == ("Completed", 100)
     assert "an abort, is removed" in release.condition("Zeroed")
 
+    await release.deploy("v4")
+    await release.until(lambda: release.objects[ROLLOUT]["spec"].get("rollbackWindow") == {"revisions": 3})
+
 
 async def test_pods_that_stay_after_an_abort_get_no_requests_by_a_header_or_a_mirror(start):
     header = {"name": "testers", "match": [{"headerName": "x-canary", "headerValue": {"exact": "yes"}}]}

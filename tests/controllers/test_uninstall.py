@@ -81,4 +81,5 @@ async def test_a_rollout_continues(start, uninstall, steps):
     assert release.percent("v2") <= 25
 
     await uninstall(release)
+    assert "pullback.dev/" not in str(release.objects[ROLLOUT]["metadata"].get("annotations"))
     await release.until(lambda: release.percent("v2") == 100 and release.driver.is_settled(release))

@@ -60,6 +60,7 @@ async def _is_run_as_hook(client: KubernetesClient, namespace: str, name: str, j
         return False
     deployment = await changes.find(client, DEPLOYMENTS, namespace, name)
     is_of_helm = at(deployment, "metadata", "annotations", "meta.helm.sh/release-name") is not None
+    is_of_helm |= "helm" in managers
     return deployment is None or is_of_helm or managed_fields.find_gitops_tool(deployment) == "Argo CD"
 
 

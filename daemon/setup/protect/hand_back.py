@@ -56,6 +56,10 @@ class HandBack:
     def is_rolled_back(self, canary: Canary) -> bool:
         return self.view.snapshots.active_rollback(canary, None) is not None
 
+    def _is_kept_by_daemon(self, canary: Canary) -> bool:
+        """A rollback and a pause need no protection, so they outlast it. A hold ends even if the daemon is down."""
+        return self.has_daemon and (self.is_rolled_back(canary) or canary.is_paused or bool(canary.active_alert_pauses))
+
     async def plan(self, canary: Canary) -> list[Change]:
         """The change of the canary's own object, if it needs one."""
         if canary.is_by_replicas or canary.is_drill:
@@ -87,7 +91,9 @@ class HandBack:
     async def _apply(self, canary: Canary) -> None:
         if _is_flagger(canary):
             await self._prepare_flagger(canary)
-        elif canary.has_controller and not self.has_daemon:
+        elif canary.has_controller and not self._is_kept_by_daemon(canary):
+            # A daemon would hold the Rollout again while it is protected.
+            await self._find_borrower(canary).write(lambda edit: edit.annotate(dict.fromkeys(_PROTECTION)))
             await conflicts.retry(lambda: self._prepare_rollout(canary))
         await self._find_borrower(canary).change(lambda edit: self._edit(canary, edit))
 
@@ -112,9 +118,9 @@ class HandBack:
         if self.is_rolled_back(canary) or canary.abort_requested:
             kept.add(loans.ROLLBACK_WINDOW)
         if self.has_daemon:
-            kept |= {loans.SKIP_ANALYSIS, loans.RESUME, loans.PAUSE}
-        if self.has_daemon and self.is_rolled_back(canary):
-            kept |= {loans.DEADLINE, loans.INTERVAL}
+            kept |= {loans.SKIP_ANALYSIS, loans.RESUME}
+        if self._is_kept_by_daemon(canary):
+            kept |= {loans.DEADLINE, loans.INTERVAL, loans.PAUSE}
         return [loan for loan in loans.list_loans(canary.object_kind.kind) if loan not in kept]
 
     def _keeps_webhook(self, canary: Canary, webhook: webhook_copy.Webhook) -> bool:
@@ -128,7 +134,7 @@ class HandBack:
     # -- the controller
 
     def _needs_controller(self, canary: Canary) -> bool:
-        if self.has_daemon or not canary.has_controller:
+        if self._is_kept_by_daemon(canary) or not canary.has_controller:
             return canary.suspension is not None
         ended = controller_of(canary).enforce(canary, TrafficLimit(), 0.0, self.view.clock.now())
         is_held = canary.suspension is not None or canary.held_at is not None or ended.changes_controller
@@ -156,7 +162,7 @@ class HandBack:
                 await first_weight.write(RouteWriter(view.store, view.routes), canary, weight)
 
     async def _prepare_rollout(self, known: Canary) -> None:
-        """Only without a daemon, which would hold the Rollout again. Raises Conflict if the Rollout has changed."""
+        """Aborts a version that is rolled back, and ends a hold. Raises Conflict if the Rollout has changed."""
         controller = controller_of(known)
         canaries = self._canaries
         canary = await canaries.read(known.ref)

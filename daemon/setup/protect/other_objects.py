@@ -111,7 +111,9 @@ class OtherObjects:
         records = self._store.records(canary.ref)
         entries = (one for record in records for one in record.follow_ups if one.saved_values and one.kind in GITOPS)
         owners = {GitOpsOwner(entry.kind, *entry.name.split("/", 1)) for entry in entries}
-        needed = {gitops.holder_name(record) for record in records if record.is_active}
+        # Without a daemon, a record stays active after the next deployment.
+        in_force = self._store.revision_rollbacks(canary)
+        needed = {gitops.holder_name(record) for record in in_force if record.is_active}
         reverted = self._store.reverted_workload(canary)
         if reverted is not None and (reverted.revert or reverted.undone_revert):
             found = await finder.of_template(canary)

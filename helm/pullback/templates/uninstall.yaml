@@ -23,10 +23,11 @@ spec:
   ttlSecondsAfterFinished: {{ ternary 3600 0 $isHook }}
   template:
     metadata:
-      {{- /* A sidecar would never end. */}}
+      {{- /* A sidecar would never end. podAnnotations can ask for one, so the pod lacks them. */}}
       {{- $labels := mergeOverwrite (include "pullback.labels" . | fromYaml) (.Values.podLabels | default dict) (include "pullback.uninstallLabels" . | fromYaml) }}
       labels: {{- set $labels "sidecar.istio.io/inject" "false" | toYaml | nindent 8 }}
-      annotations: {{- mergeOverwrite (deepCopy (.Values.podAnnotations | default dict)) (dict "linkerd.io/inject" "disabled") | toYaml | nindent 8 }}
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       serviceAccountName: {{ include "pullback.serviceAccountName" . }}
       automountServiceAccountToken: true

@@ -145,7 +145,8 @@ async def test_the_canary_of_another_installation_stays_protected(flagger, pullb
 @pytest.mark.parametrize(
     ("creator", "is_of_helm", "acts"),
     [
-        ("helm", True, True),
+        ("helm-controller", True, True),
+        ("helm", False, True),
         ("argocd-application-controller", False, True),
         ("kustomize-controller", False, False),
         ("kubectl-client-side-apply", True, False),

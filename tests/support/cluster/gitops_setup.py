@@ -211,6 +211,10 @@ async def wait_for_zero(setup: CanarySetup) -> None:
 
 async def deploy_next_version(setup: CanarySetup) -> None:
     """Deploy a new revision. This ends the rollback."""
+    await write_next_version(setup)
+    await setup.record("Completed")
+
+
+async def write_next_version(setup: CanarySetup) -> None:
     fixed: Any = discovered_canary.workload(setup.namespace, "canary", "v5")
     await setup.merge("/apis/apps/v1/namespaces/{}/deployments", f"{NAME}-canary", {"spec": fixed["spec"]})
-    await setup.record("Completed")

@@ -343,6 +343,28 @@ async def test_a_deleted_owner_needs_no_resumption(fault_setup: FaultSetup) -> N
         await gitops_setup.wait_for_follow_up(fault_setup.setup, "NotNeeded", "has no suspension of this rollback")
 
 
+@all_tools
+async def test_without_a_daemon_unprotect_resumes_the_owner_when_the_rollback_has_ended(
+    tool, cluster, setup, tmp_path, pullback
+):
+    await gitops_setup.create_release(setup, tool)
+    before = await owner(setup, tool)
+    async with running(cluster, tmp_path, follow_ups=suspend(setup)) as daemon:
+        await gitops_setup.roll_back(daemon, setup)
+        async with gitops_setup.run_controller(setup, tool):
+            await gitops_setup.wait_for_follow_up(setup, "Suspended")
+    unprotect = "unprotect", "--all", "--yes", "-n", setup.namespace
+
+    code, out, _ = await pullback(*unprotect)
+    assert (code, "stays suspended" in out, is_suspended(tool, await owner(setup, tool))) == (1, True, True)
+
+    await gitops_setup.write_next_version(setup)
+    code, out, _ = await pullback(*unprotect)
+    after = await owner(setup, tool)
+    assert (code, after["spec"]) == (0, before["spec"]), out
+    assert "pullback.dev" not in str(after["metadata"].get("annotations"))
+
+
 async def test_two_replicas_suspend_the_owner_once(fault_setup: FaultSetup) -> None:
     async with fault_setup.daemon() as first, fault_setup.daemon():
         await gitops_setup.roll_back(first, fault_setup.setup)
