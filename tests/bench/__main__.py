@@ -33,6 +33,7 @@ from tests.bench import (
     bench_rollback,
     bench_scale,
     bench_storm,
+    sizes,
 )
 from tests.bench.results import Figure, table
 
@@ -90,10 +91,12 @@ def main() -> None:
     names = parser.parse_args().bench or list(BENCHES)
     with tempfile.TemporaryDirectory(prefix="pullback-bench-") as folder:
         figures = asyncio.run(measure(names, Path(folder)))
-    RESULTS.parent.mkdir(exist_ok=True)
-    RESULTS.write_text(json.dumps(document(figures), indent=2) + "\n", encoding="utf-8")
     over = [one.name for one in figures if one.verdict == "over target"]
     print(f"over target: {', '.join(over)}" if over else "all ratios are within their targets")
+    if sizes.IS_SMALLEST:
+        return
+    RESULTS.parent.mkdir(exist_ok=True)
+    RESULTS.write_text(json.dumps(document(figures), indent=2) + "\n", encoding="utf-8")
     print(f"written to {RESULTS}; what each number means: tests/bench/README.md")
 
 

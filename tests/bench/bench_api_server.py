@@ -12,6 +12,7 @@ import time
 import aiohttp
 from prometheus_client.parser import text_string_to_metric_families
 
+from tests.bench import sizes
 from tests.bench.processes import NAMESPACE, Launcher, launch
 from tests.bench.relay_server import set_to_zero
 from tests.bench.results import Figure, median
@@ -24,8 +25,11 @@ from tests.support.cluster.real_programs import real_program
 
 BENCH = "api-server"
 CONNECTIONS = 200
-SINGLE_ROLLBACKS = 30
-WINDOW_SECONDS = 30
+CANARIES = sizes.choose(260, smallest=4)
+STORM = sizes.choose(200, smallest=2)
+"""So many canaries get their alerts at once. The others are for single rollbacks."""
+SINGLE_ROLLBACKS = sizes.choose(30, smallest=1)
+WINDOW_SECONDS = sizes.choose(30, smallest=0.5)
 MEGABYTE = 1024 * 1024
 SERVER_RESOURCES = {"", "endpoints", "endpointslices", "namespaces", "servicecidrs", "ipaddresses", "resourcequotas"}
 """The API server requests these itself. Its own Lease counts for the daemon."""
@@ -175,7 +179,7 @@ async def measure_idle(bench, daemon):
 
 async def measure_single(bench, alert, idle):
     before = await bench.requests()
-    await alert("app259")
+    await alert(f"app{CANARIES - 1}")
     await asyncio.sleep(WINDOW_SECONDS)
     after = await bench.requests() - before - idle
     used = {key: count for key, count in after.items() if not key.startswith("WATCH") and not key.endswith("leases")}
@@ -189,28 +193,28 @@ async def measure_single(bench, alert, idle):
 async def measure_latency(bench, alert, title):
     own, raw = [], []
     for number in range(SINGLE_ROLLBACKS):
-        for times, send, name in ((own, alert, f"app{200 + number}"), (raw, bench.patch, f"single{number}")):
+        for times, send, name in ((own, alert, f"app{STORM + number}"), (raw, bench.patch, f"single{number}")):
             times.append(1000 * await bench.time_to_zero(send, [name]))
             await asyncio.sleep(0.2)
     return Figure(BENCH, title, median(own), "ms", median(raw), "raw PATCH", 1.2)
 
 
 async def measure(folder):
-    async with running(folder / "idle", canaries=260, storm=200) as (bench, daemon, alert, raw):
+    async with running(folder / "idle", canaries=CANARIES, storm=STORM) as (bench, daemon, alert, raw):
         idle, figures = await measure_idle(bench, daemon)
         figures += await measure_single(bench, alert, idle)
-        figures += await measure_storm(bench, daemon, alert, 200, raw, "200 alerts", 0.8)
+        figures += await measure_storm(bench, daemon, alert, STORM, raw, f"{STORM} alerts", 0.8)
         await asyncio.sleep(WINDOW_SECONDS)
         figures.append(Figure(BENCH, "memory after them", daemon.resident() / MEGABYTE, "MiB", 128, "the chart", 1))
     return figures
 
 
 async def measure_start(folder):
-    async with running(folder, canaries=260, storm=200) as (bench, daemon, alert, raw):
-        return await measure_storm(bench, daemon, alert, 200, raw, "200 alerts after a start", 0.8)
+    async with running(folder, canaries=CANARIES, storm=STORM) as (bench, daemon, alert, raw):
+        return await measure_storm(bench, daemon, alert, STORM, raw, f"{STORM} alerts after a start", 0.8)
 
 
 async def measure_relay(folder):
     """The same alerts for a server that only writes. Its result is the limit for the daemon."""
-    async with running(folder, canaries=260, storm=200, start=Launcher.relay) as (bench, _, alert, _):
+    async with running(folder, canaries=CANARIES, storm=STORM, start=Launcher.relay) as (bench, _, alert, _):
         return [await measure_latency(bench, alert, "relay: webhook sent → route at 0, p50")]

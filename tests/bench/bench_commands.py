@@ -14,6 +14,7 @@ import time
 import aiohttp
 import yaml
 
+from tests.bench import sizes
 from tests.bench.results import Figure, median
 from tests.support.builders import objects
 from tests.support.cluster import argo_rollout_setup
@@ -23,9 +24,9 @@ from tests.support.cluster.canary_setup import DEPLOYMENTS, ROLLBACKS, CanarySet
 from tests.support.cluster.real_programs import real_program
 
 _ROOT = pathlib.Path(__file__).parents[2]
-_NAMESPACES = [f"team-{number}" for number in range(100)]
+_NAMESPACES = [f"team-{number}" for number in range(sizes.choose(100, smallest=2))]
 _ROUND_TRIP_SECONDS = 0.05
-_RUNS = 3
+_RUNS = sizes.choose(3, smallest=1)
 _MAX_RATIO = 3.0
 _ROLLBACK = "rollback team-0/podinfo --reason bench --wait 0"
 _URGENT = {
@@ -137,9 +138,11 @@ async def measure(folder):
             await _install(plane, "near", _NAMESPACES[:1])
             await _install(plane, "far", _NAMESPACES)
             laptop = _Laptop(plane, http, folder, far_url)
-            figures = [await laptop.compare(command, plane.token) for command in _URGENT | _OTHERS]
+            commands = sizes.choose(_URGENT | _OTHERS, smallest=[_ROLLBACK])
+            figures = [await laptop.compare(command, plane.token) for command in commands]
             limited = plane.limited[INTRUDER]
-            figures += [await laptop.compare(command, limited, ", with roles by namespace") for command in _URGENT]
+            urgent = (command for command in commands if command in _URGENT)
+            figures += [await laptop.compare(command, limited, ", with roles by namespace") for command in urgent]
             if base := os.environ.get("PULLBACK_BENCH_BASE"):
                 seconds = await laptop.time(_ROLLBACK, "far", plane.token, _ROOT / base)
                 figures.append(Figure("commands", "rollback", figures[0].value, "s", seconds, "the other checkout"))

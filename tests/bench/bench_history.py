@@ -22,6 +22,7 @@ import aiohttp
 
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from daemon.sandbox.programs.processes import free_port
+from tests.bench import sizes
 from tests.bench.results import Figure
 from tests.support.cluster import old_records
 from tests.support.cluster.api import CRDS, ROOT
@@ -29,7 +30,7 @@ from tests.support.servers.notice_setup import notice_servers
 
 _NAMESPACES = [f"team{number}" for number in range(10)]
 _CANARY = "team0/app0x"
-_SIZES = {10: (50, 500), 300: (50,)}
+_SIZES = sizes.choose({10: (50, 500), 300: (50,)}, smallest={1: (2,)})
 """By the number of services, the releases of each. The default retention keeps 50."""
 _COMMANDS = (
     f"status {_CANARY}", f"wait {_CANARY} --timeout 0", f"revert {_CANARY} --wait 0", f"plan {_CANARY}",
@@ -42,7 +43,7 @@ _ROUTES = (
 )  # fmt: skip
 _LIMITS = {"daemon, memory": 1.5, "one change": 1.3} | dict.fromkeys(_COMMANDS[:3], 1.3)
 """With 50 releases."""
-_DAEMON_SAMPLES, _CHANGES, _REQUESTS = 7, 40, 5
+_DAEMON_SAMPLES, _CHANGES, _REQUESTS = sizes.choose((7, 40, 5), smallest=(1, 1, 1))
 """A sample is the mean of so many changes or requests."""
 
 
@@ -159,7 +160,7 @@ async def _sample_daemons(installations):
 
 
 async def _sample_commands(installations):
-    for command in _COMMANDS:
+    for command in sizes.choose(_COMMANDS, smallest=["doctor"]):
         for _, one in itertools.product(range(5 if command in _LIMITS else 1), installations):
             milliseconds, peak = await _run_command(one.folder, command)
             one.samples[command].append(milliseconds)

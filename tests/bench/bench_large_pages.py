@@ -14,6 +14,7 @@ from aiohttp import web
 from daemon.detection.clients.pod_metrics import PodMetricsClient
 from daemon.model.measurements import MeasuredPod
 from daemon.sandbox.programs.processes import free_port
+from tests.bench import sizes
 from tests.bench.bench_rollback import Bench
 from tests.bench.processes import launch
 from tests.bench.results import Figure, percentile
@@ -21,9 +22,10 @@ from tests.support.cluster.api import Cluster
 from tests.support.cluster.daemon_runner import eventually, running
 from tests.support.servers import metric_pages
 
-_PAGES = {"ingress-nginx": (metric_pages.ingress_nginx, 10_000), "Spring": (metric_pages.spring, 5_000)}
+_SERIES = sizes.choose(10_000, smallest=20)
+_PAGES = {"ingress-nginx": (metric_pages.ingress_nginx, _SERIES), "Spring": (metric_pages.spring, _SERIES // 2)}
 _NAMESPACES = itertools.count()
-_ROLLBACKS, _TURNS = 20, 4
+_ROLLBACKS, _TURNS = sizes.choose((20, 4), smallest=(1, 1))
 """In each turn, with and without the pages."""
 
 

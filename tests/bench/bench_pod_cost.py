@@ -11,16 +11,18 @@ from daemon.detection.request_monitor import MonitorTiming
 from daemon.detection.sampling.request_readers import PodReader
 from daemon.model.measurements import MeasuredPod
 from tests import exporters
+from tests.bench import sizes
 from tests.bench.processes import launch
 from tests.bench.results import Figure
 from tests.exporters.applications import PAGES
 from tests.support.builders import samples
 
-_WARM_UP_SECONDS = 3.0
+_SECOND = sizes.choose(1.0, smallest=0.01)
+_WARM_UP_SECONDS = 3 * _SECOND
 _MODES = (
-    ("without a budget", 1.0, 5.0, None),
-    ("acting", read_cost.ACTING_SHARE, 30.0, 0.03),
-    ("reporting", read_cost.REPORTING_SHARE, 60.0, 0.01),
+    ("without a budget", 1.0, 5 * _SECOND, None),
+    ("acting", read_cost.ACTING_SHARE, 30 * _SECOND, 0.03),
+    ("reporting", read_cost.REPORTING_SHARE, 60 * _SECOND, 0.01),
 )
 """The name, the share of the reader, the seconds of the measurement, and the limit in cores."""
 

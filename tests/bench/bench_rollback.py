@@ -10,6 +10,7 @@ from typing import Any
 
 import aiohttp
 
+from tests.bench import sizes
 from tests.bench.processes import NAMESPACE, Launcher, Process, launch
 from tests.bench.results import Figure, percentile
 from tests.support.builders import objects as builders
@@ -17,8 +18,8 @@ from tests.support.builders.objects import Json
 from tests.support.cluster.canary_setup import ROLLBACKS, ROUTES
 from tests.support.cluster.daemon_runner import TOKEN, eventually
 
-ROUNDS = int(os.environ.get("PULLBACK_BENCH_ROUNDS", "500"))
-WARM_UP = 20
+ROUNDS = int(os.environ.get("PULLBACK_BENCH_ROUNDS", sizes.choose("500", smallest="2")))
+WARM_UP = sizes.choose(20, smallest=1)
 TIMEOUT_SECONDS = 5.0
 REFERENCE = "one raw PATCH"
 RULE = "/spec/http/0/route"

@@ -8,13 +8,14 @@ import functools
 
 import aiohttp
 
-from tests.bench.bench_api_server import CONNECTIONS, for_each, numbered, prepare
+from tests.bench import sizes
+from tests.bench.bench_api_server import CANARIES, CONNECTIONS, STORM, for_each, numbered, prepare
 from tests.bench.processes import NAMESPACE, Launcher, launch
 from tests.bench.results import Figure, median
 from tests.support.cluster.canary_setup import DEPLOYMENTS, ROUTES, CanarySetup
 
 BENCH = "api-server-storm"
-ROUNDS = 5
+ROUNDS = sizes.choose(5, smallest=1)
 SIDES = ("stable", "canary")
 RECORDS = "/apis/pullback.dev/v1alpha1/namespaces/{}/rollbacks"
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
@@ -69,5 +70,5 @@ async def measure(folder, *, canaries, alerts):
     ]
 
 
-measure_small = functools.partial(measure, canaries=260, alerts=200)
-measure_large = functools.partial(measure, canaries=2600, alerts=1000)
+measure_small = functools.partial(measure, canaries=CANARIES, alerts=STORM)
+measure_large = functools.partial(measure, canaries=10 * CANARIES, alerts=5 * STORM)

@@ -7,10 +7,13 @@ import concurrent.futures
 import statistics
 
 from daemon.util.parsing.formats import describe_duration
+from tests.bench import sizes
 from tests.bench.scoreboard.models import fault
 from tests.bench.scoreboard.simulation import Service, Simulation
 
-RATES, SHARES, SEEDS = (0.1, 1, 10, 100, 1000), (0.01, 0.05, 0.2, 1.0), range(5)
+RATES = sizes.choose((0.1, 1, 10, 100, 1000), smallest=(10,))
+SHARES = sizes.choose((0.01, 0.05, 0.2, 1.0), smallest=(1.0,))
+SEEDS = range(sizes.choose(5, smallest=1))
 WEIGHTS, STEP_SECONDS = (10, 25, 50), 120
 
 

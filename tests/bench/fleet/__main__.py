@@ -12,7 +12,6 @@ The last line is the figure. Exit status: 0 for the right result, otherwise 1.
 import argparse
 import asyncio
 import gc
-import os
 import pathlib
 import random
 import resource
@@ -21,6 +20,7 @@ import tempfile
 
 from tests.bench.fleet import cluster, own_core, proxies
 from tests.bench.fleet.scenario import Fleet, NotReadyError
+from tests.support.cluster.real_programs import real_program
 
 FAULTS = "errors@10 closed@10 pod@10 errors@10:200 errors@40 closed@40 errors@70 closed@70"
 
@@ -78,9 +78,7 @@ def main(sizes):
                 fleet = type("Fleet", (own_core.OwnCore, Fleet), {})(sizes, None, folder)
                 with asyncio.Runner(loop_factory=own_core.Loop) as runner:
                     return 0 if runner.run(fleet.run()) else 1
-            with cluster.Plane(
-                pathlib.Path(os.environ["KUBEBUILDER_ASSETS"]), folder, [folder / "crds"], "pullback"
-            ) as plane:
+            with cluster.Plane(real_program("kube-apiserver").parent, folder, [folder / "crds"], "pullback") as plane:
                 if sizes.lists == "cached":
                     plane.start_relay()
                 return 0 if asyncio.run(Fleet(sizes, plane, folder).run()) else 1

@@ -4,6 +4,7 @@ import math
 import random
 from typing import NamedTuple
 
+from tests.bench import sizes
 from tests.bench.scoreboard.hours import traffic
 from tests.bench.scoreboard.hours.traffic import Mix
 
@@ -145,4 +146,5 @@ def build_day() -> Scenario:
     """A healthy release from noon to noon, with a batch job at night and two short outages of a dependency."""
     mix = Mix((traffic.NIGHT, traffic.SLOW_JOB), rate=4, peak=14 * _HOUR, midnight=12 * _HOUR, day=24 * _HOUR)
     faults = Fault(2 * _HOUR, 45, 0.6, "500"), Fault(21 * _HOUR, 60, 0.6, "500")
-    return Scenario(DAY, SHORT_DEPENDENCY, faults, mix, COUNTERS[0], FLAGGER, (5, 25, 50), 8 * _HOUR, pod_lead=60)
+    step_seconds = sizes.choose(8 * _HOUR, smallest=60)
+    return Scenario(DAY, SHORT_DEPENDENCY, faults, mix, COUNTERS[0], FLAGGER, (5, 25, 50), step_seconds, pod_lead=60)
