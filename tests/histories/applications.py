@@ -4,7 +4,8 @@ import asyncio
 import copy
 
 from daemon.kubernetes.flagger.canary import build_webhooks
-from daemon.sandbox.flagger.canary import Canary, revision_hash
+from daemon.kubernetes.flagger.tracked_configs import digest_data
+from daemon.sandbox.flagger.canary import Canary
 from daemon.server.authentication import webhook_password
 from tests.histories import argo
 from tests.histories.argo import REPLICA_SETS, ROLLOUTS, ROUTES
@@ -199,7 +200,7 @@ class WithFlaggerConfig(WithFlagger):
     def notice_change(self):
         configs = self.read(CANARIES).get("status", {}).get("trackedConfigs", {})
         if self._phase() == "Promoting":
-            versions = {revision_hash({"version": f"v{number}"}): f"v{number}" for number in range(5)}
+            versions = {digest_data({"version": f"v{number}"}): f"v{number}" for number in range(5)}
             self._stable_version = versions[configs[f"configmap/{self.name}"]]
 
     def stable_version(self):
