@@ -190,7 +190,8 @@ async def _renew(settings: Settings, confirmed: PlannedRevert, options: argparse
         plan = await _plan_canary(client, view, canary, options.to_revision, options.to) if canary else None
         history, _ = await reverts.read_history(confirmed.canary)
     if plan is None or not _is_confirmed(plan, confirmed, history):
-        problem = f"the pod template of {confirmed.state.workload.name} has changed meanwhile, so nothing is changed"
+        name = confirmed.state.workload.name
+        problem = f"the pod template of {name} has changed meanwhile, so run the command again only to replace that too"
         intent = Intent("revert", options.reason, options.to or str(options.to_revision or ""))
         raise confirmations.refuse(cluster.read_status(view, settings, ref), problem, intent)
     return plan
