@@ -16,8 +16,10 @@ from daemon.cluster.policy.revisions import (
     can_revert,
     find_by_template,
     find_current,
+    find_earlier_end,
     find_traffic_end,
     follows_broken_version,
+    is_after_failure,
     is_finished,
     is_finishing,
     is_template_replaced,
@@ -116,6 +118,8 @@ class SnapshotBuilder:
                 was_held_as_different=_was_found_different(current),
                 struck_at=_find_last_strike(current),
                 is_unrecorded=_is_unrecorded(canary, workload, revisions, routes),
+                is_after_failure=is_after_failure(canary, revisions),
+                earlier_ended_at=find_earlier_end(canary, revisions),
             ),
             records=records,
             version=self._store.version(canary),
@@ -228,6 +232,8 @@ class SnapshotBuilder:
         """
         backends, ended, found = canary.backends, self.find_rules_for_all(canary).difference(owed), []
         for route in self._store.replaced_routes(originals):
+            if route.services.isdisjoint(backends.of_both_versions.services):
+                continue  # another service or canary has an object of this name now
             consents = ownership.has_consent(route, backends, self._store.grants)
             own = [value for value in originals if value.route == route.ref and (consents or value.field == BACKEND)]
             lost = [*audience.find_weights(route, own, ended), *owner_writes.find_withdrawn(route, own)]

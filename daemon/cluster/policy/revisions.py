@@ -95,6 +95,25 @@ def is_back_at_stable(canary: Canary, records: Iterable[CanaryRevision]) -> bool
     return canary.revision == canary.promoted_revision != "" and not (has_failed and canary.config_hash)
 
 
+def is_after_failure(canary: Canary, records: Iterable[CanaryRevision]) -> bool:
+    """Whether Flagger names a revision that was deployed after the failed one, and has not analysed it.
+
+    It keeps the phase ``Failed`` while stable is not ready, and if the new template is that of stable.
+    """
+    if canary.phase is not CanaryPhase.FAILED or not controller_of(canary).traits.polls_gates:
+        return False
+    last = newest(one for one in records if one.attempt)
+    return last is not None and last.revision != canary.revision
+
+
+def find_earlier_end(canary: Canary, records: Iterable[CanaryRevision]) -> datetime.datetime | None:
+    """When the release before this one was promoted or replaced. None if it had no weight, or has failed."""
+    last = newest(one for one in records if one.attempt and one.revision != canary.revision)
+    if last is None or last.phase is RevisionPhase.FAILED or not any(step.weight for step in last.weights):
+        return None
+    return last.promoted_at or canary.analysis_started_at
+
+
 def skips_other_version(canary: Canary, workload: Workload | None) -> bool:
     """Whether Flagger would promote a new version without an analysis, because a revert has not ended."""
     skipped = canary.analysis_skipped

@@ -51,6 +51,7 @@ def _evaluate_by_rule(
     has_outlasted = own_pods.has_outlasted_earlier_pods(snapshot, alert, evidence)
     inactive = (
         (None if is_interrupted else preconditions.check_canary_active(snapshot))
+        or own_pods.check_has_run(snapshot)
         or preconditions.check_no_revert(snapshot)
         or own_pods.check_way_back(snapshot, alert, evidence)
     )
@@ -65,6 +66,7 @@ def _evaluate_by_rule(
         or preconditions.check_alert_version(snapshot, alert, labels)
         or (None if has_outlasted else preconditions.check_alert_not_handled(snapshot, alert))
         or (None if has_outlasted or is_interrupted else own_pods.check_fix_had_requests(snapshot, alert))
+        or (own_pods.check_has_served(snapshot, alert) if can_wait else None)
         or (own_pods.check_doubt(snapshot, alert, evidence) if can_wait else None)
     )
     if failed is not None:

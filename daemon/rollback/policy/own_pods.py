@@ -6,8 +6,8 @@ import math
 from daemon.cluster.correlation import drain_time as _drain_time
 from daemon.cluster.correlation import versions
 from daemon.model.alert import SILENCED, YIELDS_ANNOTATION, Alert
-from daemon.model.canary import CanaryPhase
-from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict
+from daemon.model.canary import Canary, CanaryPhase
+from daemon.model.decision import CanarySnapshot, Decision, Reason, Verdict, has_no_pods
 from daemon.model.snapshot_parts import AlertEvidence
 from daemon.model.verdict import can_hold
 from daemon.rollback.policy import preconditions, succession
@@ -32,6 +32,45 @@ def check_way_back(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEviden
     )  # fmt: skip
 
 
+def check_has_run(snapshot: CanarySnapshot) -> Decision | None:
+    """A revision that was deployed after a failure, and has got no request, has no part in that failure."""
+    canary = snapshot.canary
+    if canary is None or not snapshot.traffic.is_after_failure:
+        return None
+    # The deployment can have opened an opt-in rule again, which leads to no pods between two releases.
+    is_idle = has_no_pods(snapshot.workload) and not any(route.has_weight for route in snapshot.routes)
+    if not (is_idle or snapshot.receives_no_traffic):
+        return None
+    detail = f"phase {canary.phase} is that of an earlier revision, and revision {canary.revision} has had no request"
+    return Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, detail)
+
+
+def check_has_served(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
+    """Before the first request of a revision, an alert that does not name it can be about other pods.
+
+    That is so while the revision has no pod, and while the requests of the release before it can raise an alert.
+    """
+    canary, traffic = snapshot.canary, snapshot.traffic
+    if canary is None or not canary.is_under_analysis or _names_revision(canary, alert):
+        return None
+    if traffic.has_had_weight or canary.status_weight or not snapshot.receives_no_traffic:
+        return None
+    if snapshot.request is not None and snapshot.request.revision == canary.revision:
+        return None  # its own rollback has ended its traffic
+    if canary.phase is CanaryPhase.WAITING and has_no_pods(snapshot.workload):
+        why = "has no pod yet"
+    elif canary.weight_steps and traffic.earlier_ended_at and alert.starts_at < traffic.earlier_ended_at + LATE_ALERT:
+        why = "has had no request, and the release before it has just ended"
+    else:
+        return None
+    return Decision(Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION, f"revision {canary.revision} {why}")
+
+
+def _names_revision(canary: Canary, alert: Alert) -> bool:
+    """By its version, or by the hash of the pods of a Rollout."""
+    return versions.names_version(alert) or (bool(canary.revision) and canary.revision in alert.labels.values())
+
+
 def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
     """The errors of a rolled-back revision can raise a further alert after its fix is deployed.
 
@@ -39,10 +78,8 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
     the fix and after the window that its rule states.
     """
     canary, since = snapshot.canary, snapshot.traffic.started_at
-    if canary is None or canary.phase is CanaryPhase.FAILED or versions.names_version(alert):
+    if canary is None or canary.phase is CanaryPhase.FAILED or _names_revision(canary, alert):
         return None
-    if canary.revision and canary.revision in alert.labels.values():
-        return None  # the hash of the pods of a Rollout
     is_known = any((one.fingerprint, one.starts_at) == alert.key for one in canary.alert_pauses)
     is_waiting = canary.is_under_analysis and snapshot.receives_no_traffic
     window = datetime.timedelta(seconds=_drain_time.read_stated(alert))

@@ -10,6 +10,7 @@ from daemon.model.alert import WINDOW_ANNOTATION, YIELDS_ANNOTATION, LabelNames
 from daemon.model.canary import CanaryPhase, ObjectKind
 from daemon.model.decision import Verdict
 from daemon.model.rollback import RollbackPhase, Timeline
+from daemon.model.route import FIELD_MANAGER, PathWeight
 from daemon.model.snapshot_parts import AlertEvidence, TrafficFacts
 from daemon.monitoring.request_metrics import alert_rules, rule_subjects
 from daemon.rollback.policy import evaluation
@@ -248,3 +249,50 @@ def test_an_own_alert_pages_for_a_promoted_version_only_if_it_outlasts_the_error
 @pytest.mark.parametrize("changes", [{"starts_at": 240}, {"annotations": {}}], ids=["later", "the team's alert"])
 def test_a_strike_delays_no_other_page_for_a_promoted_version(promotion, changes):
     assert decide_after_promotion(promotion, **changes) == (Verdict.ESCALATE, None)
+
+
+def decide_reason(canary, traffic, at=60, **changes):
+    snapshot = samples.snapshot(canary=canary, traffic=traffic, **{"routes": (samples.route(0),), **changes})
+    decision = evaluation.evaluate_alert(snapshot, samples.alert(at=at), samples.ROLLBACK, LabelNames(), OWN)
+    return decision.verdict, decision.reason.value
+
+
+NO_PODS = samples.workload(replicas=0, ready_replicas=0, has_status=True)
+OWN_ZERO = dataclasses.replace(samples.route(0), writers=(FIELD_MANAGER,))
+OPT_IN = dataclasses.replace(samples.route(100), paths=(PathWeight("http[0]", 1, False),))
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_spared"),
+    [
+        ({"routes": (OWN_ZERO,), "workload": NO_PODS}, True),
+        ({"routes": (OWN_ZERO,)}, True),
+        ({"routes": (OPT_IN,), "workload": NO_PODS}, True),
+        ({"routes": (OPT_IN,)}, False),
+        ({"routes": (samples.route(10),), "workload": NO_PODS}, False),
+    ],
+    ids=["no pods", "pods without requests", "an opt-in rule without pods", "pods with requests", "a weight"],
+)
+def test_a_revision_that_flagger_names_after_a_failure_answers_only_for_its_requests(changes, is_spared):
+    canary = samples.canary(CanaryPhase.FAILED, status_weight=0)
+    assert decide_reason(canary, TrafficFacts(), **changes)[0] is Verdict.ROLL_BACK
+
+    verdict, _ = decide_reason(canary, TrafficFacts(is_after_failure=True), **changes)
+
+    assert verdict is (Verdict.IGNORE if is_spared else Verdict.ROLL_BACK)
+
+
+@pytest.mark.parametrize(
+    ("at", "weight", "verdict"), [(60, 0, Verdict.PAUSE), (60, 10, Verdict.ROLL_BACK), (400, 0, Verdict.ROLL_BACK)]
+)
+def test_an_alert_shortly_after_a_replaced_release_only_holds_a_revision_without_requests(at, weight, verdict):
+    canary = samples.canary(status_weight=weight, weight_steps=(10, 50))
+    traffic = TrafficFacts(earlier_ended_at=samples.after(0))
+
+    assert decide_reason(canary, traffic, at, routes=(samples.route(weight),))[0] is verdict
+
+
+def test_an_alert_only_holds_a_revision_that_waits_without_pods():
+    canary = samples.canary(CanaryPhase.WAITING, status_weight=0)
+
+    assert decide_reason(canary, TrafficFacts(), workload=NO_PODS) == (Verdict.PAUSE, "alert-older-than-revision")
