@@ -12,6 +12,7 @@ import datetime
 import heapq
 from collections.abc import Collection, Mapping
 
+from daemon.cluster import concerned_releases
 from daemon.cluster.cache import ClusterCache
 from daemon.cluster.correlation import alert_expression, drain_time, failed_versions, missed_alerts
 from daemon.cluster.correlation.canary_identity import CanaryIdentity
@@ -244,18 +245,8 @@ class AlertCorrelator:
         return next((one for one in found if one.name in names), None)
 
     def find_candidates(self, match: CorrelationResult) -> tuple[CanaryRef, ...]:
-        """The active canaries whose owners must learn of an alert without a match.
-
-        An alert about another team's namespace is not their concern (invariant 11). One about a gateway, or about a
-        namespace without workloads, can be a mistake in its labels.
-        """
-        namespace, active = match.namespace, self._index.active()
-        if match.candidates:
-            return tuple(ref for ref in match.candidates if ref in active)[: missed_alerts.MAX_CANDIDATES]
-        found = self._index.active(namespace)
-        if not found and (namespace in self._labels.infrastructure_namespaces or not self._cache.workloads(namespace)):
-            found = active
-        return tuple(heapq.nsmallest(missed_alerts.MAX_CANDIDATES, found, key=lambda ref: (ref.namespace, ref.name)))
+        """The active canaries whose owners must learn of an alert without a match."""
+        return concerned_releases.find(self._cache, self._index, match)
 
     def _find_affected(self, alert: Alert, namespace: str) -> set[CanaryRef]:
         """The canaries that this alert pauses, or else has rolled back."""

@@ -110,6 +110,10 @@ class ClusterCache(abc.ABC):
         """By name. Empty without the permission to read Services."""
         return self._routes.specs.get(namespace, {})
 
+    def list_namespaces(self) -> set[str]:
+        """Those with a workload or a Service."""
+        return self._workloads.keys() | self._routes.specs.keys()
+
     def all_services(self) -> Iterator[ServiceSpec]:
         return (spec for by_name in self._routes.specs.values() for spec in by_name.values())
 
@@ -255,6 +259,10 @@ class ClusterCache(abc.ABC):
     def revision_rollbacks(self, canary: Canary) -> list[Rollback]:
         """Those of the canary's present revision, oldest first."""
         return [record for record in self.records(canary.ref) if record.revision == canary.revision]
+
+    def records_of_revision(self, namespace: str, revision: str) -> list[Rollback]:
+        """The rollbacks of a version, whichever canary they belong to."""
+        return self._records.of_revision(namespace, revision)
 
     def record(self, ref: CanaryRef, name: str) -> Rollback | None:
         return self._records.get(ref, name)

@@ -7,23 +7,33 @@ are remembered. A Service that belongs to a canary with a controller is skipped.
 import dataclasses
 import itertools
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from typing import Any
 
 from daemon.cluster.cache import ClusterCache
 from daemon.cluster.indexes import discard
-from daemon.cluster.policy import discovery, revisions
+from daemon.cluster.policy import discovery, revisions, service_objects
 from daemon.cluster.policy.discovery import RouteClaim
-from daemon.cluster.service_names import ServiceNames
+from daemon.cluster.policy.service_objects import ObjectName
+from daemon.cluster.service_names import ServiceNames, UnnamedCanary
 from daemon.model import annotations
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Workload
 from daemon.model.resources import FLAGGER_CANARY
-from daemon.model.revision import CanaryRevision
-from daemon.model.route import Backend, CanaryBackends, Route, RouteRef, Service, ServiceSubsets, used_backends
+from daemon.model.revision import CanaryRevision, newest
+from daemon.model.route import (
+    Backend,
+    CanaryBackends,
+    Route,
+    RouteRef,
+    Service,
+    ServiceSubsets,
+    used_backends,
+    whole_services,
+)
 from daemon.model.service import ServiceSpec
 from daemon.traffic import ownership
 from daemon.traffic.routing import routes
-from daemon.traffic.routing.backends import base_name
+from daemon.traffic.routing.backends import CANARY_ANNOTATION, base_name
 from daemon.traffic.routing.kinds.ingress.nginx import find_main_backends
 from daemon.util.concurrency.time_slices import END_SLICE, UpdatePriority, UpdateQueue
 
@@ -63,6 +73,8 @@ class CanaryDiscovery:
         self._by_workload_key: defaultdict[tuple[str, str], set[RouteRef]] = defaultdict(set)
         """Claims by the Deployments that can run their pods, as (namespace, ``workload_keys``)."""
         self._by_name: defaultdict[CanaryRef, set[RouteRef]] = defaultdict(set)
+        self._by_absent_object: defaultdict[ObjectName, set[RouteRef]] = defaultdict(set)
+        """Claims with ``is_canary_absent``, by the objects of that canary."""
         self._canary_of: dict[RouteRef, CanaryRef] = {}
         self._routes_of: defaultdict[CanaryRef, set[RouteRef]] = defaultdict(set)
         """The inverse of ``_canary_of``."""
@@ -138,7 +150,7 @@ class CanaryDiscovery:
     def release_changed(self, record: CanaryRevision) -> None:
         """It is new, or has another phase. It can describe a canary that its route object no longer names."""
         canary = self._store.canary(record.canary)
-        named = RouteRef(record.canary_kind.kind, record.namespace, record.stored_name or record.canary.name)
+        named = RouteRef(record.canary_kind.kind, record.namespace, record.stored_ref.name)
         self.routes_changed({named, canary.own_route if canary is not None else named})
 
     def rebuild_first(self, canary: CanaryRef) -> None:
@@ -192,6 +204,8 @@ class CanaryDiscovery:
         for changed in filter(None, (self._claims.get(ref), claim)):
             self._update_stand_ins(() if changed.is_stand_in else _list_services(changed.backends))
             self.services_changed(backend.key for backend in changed.backends.stable)  # another can get the name
+            reused = () if changed.is_canary_absent else _list_canary_objects(changed)
+            self.routes_changed(other for one in reused for other in self._by_absent_object.get(one, ()))
         self._forget(ref)
         if claim is not None:
             self._remember(claim)
@@ -213,16 +227,20 @@ class CanaryDiscovery:
         if declared is None and not route.controller_owner:
             # A rollback can have replaced the backends that declared the canary.
             declared = self._declared_before_rollback(route)
-            if declared is None:
-                is_stand_in = route.splits_by_alternative
-                expected = self._expect_for_ingress(route) if is_stand_in else self._expect_for_route(route)
-                # One deployment can remove the canary and make its version the stable one.
-                described = self._find_described_revision(route, expected)
-                route = discovery.add_recorded_annotations(route, described)
-                # Each route object of the service finds that record. A closed opt-in route must not become the primary.
-                is_annotated |= described is not None and discovery.is_named_by(described, route)
-                declared = discovery.declared_backends(route) or expected
-        recorded = discovery.find_recorded_stable(route, declared, self._list_revisions(route.ref))
+        if declared is not None and self._has_lost_canary(route, declared):
+            route = discovery.without_canary_annotations(route)
+            declared = None
+        if declared is None and not route.controller_owner:
+            is_stand_in = route.splits_by_alternative
+            expected = self._expect_for_ingress(route) if is_stand_in else self._expect_for_route(route)
+            # One deployment can remove the canary and make its version the stable one.
+            described = self._find_described_revision(route, expected)
+            described = None if described is None or self._is_reused(described) else described
+            route = discovery.add_recorded_annotations(route, described)
+            # Each route object of the service finds that record. A closed opt-in route must not become the primary.
+            is_annotated |= described is not None and discovery.is_named_by(described, route)
+            declared = discovery.declared_backends(route) or expected
+        recorded = discovery.find_recorded_stable(route, declared, self._list_earlier_steps(route, declared))
         declared = recorded or declared
         backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
         if refusal:
@@ -239,6 +257,7 @@ class CanaryDiscovery:
             named=named,
             is_stand_in=is_stand_in,
             is_stable_recorded=recorded is not None,
+            is_canary_absent=backends.services.isdisjoint(route.services),
             selected_applications=discovery.list_selected_applications(self._find_specs(_list_services(backends))),
         )
         return dataclasses.replace(claim, workload=self._find_workload_name(claim))
@@ -264,13 +283,55 @@ class CanaryDiscovery:
         """Those of the service that the name of this object finds."""
         return self._store.revisions(self._store.find_ref(_canary_ref(route)))
 
+    def _list_earlier_steps(self, route: Route, declared: CanaryBackends | None) -> Sequence[CanaryRevision]:
+        """The records that can have the stable backend of an object that names only its canary."""
+        if declared is None or declared.has_stable:
+            return ()
+        objects = map(service_objects.name_service, declared.services)
+        if of_canary := self._names.releases.with_canary_objects(route.ref.namespace, objects):
+            return of_canary
+        # The name of the object can be that of another service.
+        usual = self._find_specs(discovery.possible_stable_services(declared))
+        stable = {(spec.namespace, spec.name) for spec in usual}
+        named = self._list_revisions(route.ref)
+        return [record for record in named if not stable or service_objects.read_stable_service(record) in stable]
+
+    def _has_lost_canary(self, route: Route, declared: CanaryBackends) -> bool:
+        """Whether the object only announces a canary that another service has, or had in the last release."""
+        if not declared.services.isdisjoint(route.services):
+            return False
+        _, named = discovery.named_workloads(route, declared.namespace, self._store.grants)
+        stable = self._find_workload(declared, named, stable=True)
+        claims = (self._claims[ref] for backend in declared.canary for ref in self._by_backend.get(backend, ()))
+        present = {(claim.backends, claim.named[1]) for claim in claims if not claim.is_canary_absent}
+        objects = map(service_objects.name_service, declared.services)
+        last = newest(self._names.releases.with_canary_objects(route.ref.namespace, objects))
+        recorded = discovery.find_recorded_workload(last, self._store.workloads(declared.namespace))
+        users = [self._find_workload(backends, name, stable=True) for backends, name in present]
+        return discovery.is_other_application(stable, users or [recorded])
+
+    def _is_reused(self, record: CanaryRevision) -> bool:
+        """Whether another service has the names of the canary's objects in this release. Its record can be late."""
+        stable = service_objects.read_stable_service(record)
+        backend = discovery.read_recorded_backend(record, CANARY_ANNOTATION)
+        refs = self._by_workload.get((record.namespace, service_objects.read_workload(record)), set())
+        refs = refs | (self._by_backend.get(backend, set()) if backend is not None else set())
+        present = (claim for claim in map(self._claims.__getitem__, refs) if not claim.is_canary_absent)
+        others = {one.key for claim in present for one in claim.backends.stable}
+        return (bool(others) and stable not in others) or self._names.is_reused(record)
+
     def _find_described_revision(self, route: Route, expected: CanaryBackends | None) -> CanaryRevision | None:
         """The last release of this object. For an Ingress, that of the service for which it stands in."""
         if route.splits_by_alternative:
-            last = self._names.find_last_release(min(expected.stable).key) if expected is not None else None
+            last = self._names.releases.find_last(min(expected.stable).key) if expected is not None else None
             return last if last is not None and last.canary_kind.kind == "Ingress" else None
         records = self._list_revisions(route.ref)
-        return discovery.find_described_revision(one for one in records if one.canary_kind.kind == route.ref.kind)
+        last = discovery.find_described_revision(one for one in records if one.canary_kind.kind == route.ref.kind)
+        if last is None:
+            return None
+        # The object of another service can have the same name.
+        objects = service_objects.list_stable_objects(last) | service_objects.list_canary_objects(last)
+        return last if any(self._names.leads_to(service, objects) for service in route.services) else None
 
     def _declared_before_rollback(self, route: Route) -> CanaryBackends | None:
         originals = self._store.original_values(route.ref)
@@ -292,6 +353,8 @@ class CanaryDiscovery:
         workloads = self._store.workloads(backends.namespace)
         labels = {**self._find_selector(group), **self._find_labels(group)}
         found = discovery.find_workload(named, group, labels, workloads, stable=stable)
+        if named and found is not None and not labels.items() <= found.labels.items():
+            return discovery.choose_workload(found, self._find_workload(backends, "", stable=stable), labels)
         if stable or named:
             return found
         # After a promotion, the stable pods can have the labels of the canary's subset or Service.
@@ -326,6 +389,7 @@ class CanaryDiscovery:
             *((self._by_service, one) for one in _list_services(backends)),
             *((self._by_workload_key, (owner, key)) for key in keys),
             *([(self._by_workload, (owner, claim.workload))] if claim.workload else []),
+            *((self._by_absent_object, one) for one in _list_canary_objects(claim) if claim.is_canary_absent),
             (self._by_name, _canary_ref(claim.route.ref)),
         ]
 
@@ -445,26 +509,51 @@ class CanaryDiscovery:
             for ref in (one.route.ref for one in claims)
             for record in self._store.records(self._store.find_ref(_canary_ref(ref)))
             if record.is_active and record.canary_kind.kind in {ref.kind, FLAGGER_CANARY.kind}
-            if (record.stored_name or record.canary.name) == ref.name
+            if record.stored_ref.name == ref.name
         )
 
     def _list_names(self, claims: list[RouteClaim], primary: RouteClaim) -> list[str]:
-        """The names of the service that no other canary has, in the order of ``service_names``."""
+        """The names that no other canary has. The first is that of the canary. Empty if there is none."""
         route, group = primary.route, {one.route.ref for one in claims}
-        stable = {backend.key for backend in self._add_stable(discovery.merge_backends(claims), None).stable}
-        others = (self._claims[ref] for service in stable for ref in self._by_service.get(service, set()) - group)
-        rivals = (one for one in others if not one.is_stand_in and stable & {it.key for it in one.backends.stable})
-        names = [route.ref.name]
-        if discovery.has_precedence(claims, rivals):
-            usual = []
-            if route.splits_by_alternative:
-                mains = discovery.list_main_names(main for one in stable for main in self._store.main_ingresses(one))
-                usual = mains or sorted(base_name(name) for _, name in stable)
-            names = [*self._names.list_names(route.ref.namespace, stable, route.ref.name), *usual, *names]
-        return [name for name in names if self._is_free(CanaryRef(route.ref.namespace, name), group, route, stable)]
+        backends = self._add_stable(discovery.merge_backends(claims), None)
+        unnamed = self._describe_unnamed(claims, primary, backends)
 
-    def _is_free(self, ref: CanaryRef, group: set[RouteRef], primary: Route, stable: set[Service]) -> bool:
-        """A route object keeps its own name. ``_find_primary`` has decided between those that have the same."""
+        def keep_free(names: Iterable[str]) -> list[str]:
+            refs = (CanaryRef(route.ref.namespace, name) for name in names)
+            return [ref.name for ref in refs if self._is_free(ref, group, route, unnamed.stable)]
+
+        names = keep_free(self._names.list_names(unnamed))
+        # An object with the name of a controller's canary is usually a route of that one.
+        if not names and keep_free([route.ref.name]):
+            names = keep_free(self._names.list_spare_names(unnamed))[:1]
+        own_routes = (one.route.ref.name for one in claims if one.route.ref.namespace == one.owner)
+        own_service = min((name for _, name in whole_services(backends.canary)), default="")
+        return names and [*names, *self._names.keep_free(unnamed, [*own_routes, own_service])]
+
+    def _describe_unnamed(
+        self, claims: list[RouteClaim], primary: RouteClaim, backends: CanaryBackends
+    ) -> UnnamedCanary:
+        group, stable = {one.route.ref for one in claims}, {backend.key for backend in backends.stable}
+        others = (self._claims[ref] for service in stable for ref in self._by_service.get(service, set()) - group)
+        rivals = [one for one in others if not one.is_stand_in and stable & {it.key for it in one.backends.stable}]
+        usual = []
+        if primary.route.splits_by_alternative:
+            mains = discovery.list_main_names(main for one in stable for main in self._store.main_ingresses(one))
+            usual = mains or sorted(base_name(name) for _, name in stable)
+        stable_workload = self._find_workload(backends, primary.named[1], stable=True)
+        return UnnamedCanary(
+            namespace=primary.route.ref.namespace,
+            stable=stable,
+            stable_workload=stable_workload.name if stable_workload is not None else "",
+            workload=primary.workload,
+            own=primary.route.ref.name,
+            usual=usual,
+            rivals={rival.workload for rival in rivals},
+            is_first=discovery.has_precedence(claims, rivals),
+        )
+
+    def _is_free(self, ref: CanaryRef, group: set[RouteRef], primary: Route, stable: Set[Service]) -> bool:
+        """Whether no other canary has the name. ``_find_primary`` has decided between objects that have the same."""
         known = self._store.canary(ref)
         if known is not None and known.has_controller:
             return False
@@ -566,14 +655,13 @@ class CanaryDiscovery:
         phase = discovery.find_phase(at_zero=at_zero, staged=has_stages, workload=workload, stable=stable)
         canary = discovery.build_canary(ref, route, backends, workload, stable, phase)
         labels = self._find_labels(backends.canary)
-        own_routes = (one.route.ref.name for one in claims if one.route.ref.namespace == one.owner)
         canary = dataclasses.replace(
             canary,
             stage_driven=staged,
             is_removed=workload is None and not is_named,
             version_labels=frozenset(labels.values()),
             subset_label_names=frozenset(labels) | frozenset(self._find_labels(backends.stable)),
-            other_names=frozenset({*names, *own_routes, canary.canary_service}) - {ref.name, ""},
+            other_names=frozenset(names) - {ref.name},
             **annotations.read(route.annotations),
         )
         stable_services = {backend.key for backend in backends.stable}
@@ -606,6 +694,10 @@ def _list_services(backends: CanaryBackends) -> set[Service]:
     """Those of both versions, and those that can be stable by their names."""
     stable = (backend.key for backend in backends.stable)
     return {*backends.services, *stable, *discovery.possible_stable_services(backends)}
+
+
+def _list_canary_objects(claim: RouteClaim) -> frozenset[ObjectName]:
+    return service_objects.name_objects(claim.backends.services, claim.workload)
 
 
 def _canary_ref(ref: RouteRef) -> CanaryRef:

@@ -62,6 +62,8 @@ class RecordIndex:
         """Records with values that are not restored yet."""
         self._by_alert: dict[str, set[tuple[CanaryRef, str]]] = {}
         """The canary and the name of each record, by the fingerprint of its alert."""
+        self._by_revision: dict[tuple[str, str], set[str]] = {}
+        """The names of the records, by their namespace and revision."""
         self._latest: list[Rollback] | None = None
 
     def latest(self) -> list[Rollback]:
@@ -72,6 +74,10 @@ class RecordIndex:
 
     def of_alert(self, fingerprint: str) -> Iterator[Rollback]:
         return (self._records[ref][name] for ref, name in self._by_alert.get(fingerprint, ()))
+
+    def of_revision(self, namespace: str, revision: str) -> list[Rollback]:
+        names = sorted(self._by_revision.get((namespace, revision), ()))
+        return [self._records[self._canaries[namespace, name]][name] for name in names]
 
     def records(self, ref: CanaryRef) -> tuple[Rollback, ...]:
         """Oldest first."""
@@ -104,6 +110,7 @@ class RecordIndex:
         self._records[record.canary][record.name] = record
         self._latest = None
         self._canaries[record.namespace, record.name] = record.canary
+        self._by_revision.setdefault((record.namespace, record.revision), set()).add(record.name)
         if record.alert is not None:
             self._by_alert.setdefault(record.alert.fingerprint, set()).add((record.canary, record.name))
         if not record.needs_route_restore:
@@ -131,6 +138,7 @@ class RecordIndex:
     def _unlink(self, record: Rollback | None) -> frozenset[RouteRef]:
         if record is None:
             return frozenset()
+        discard(self._by_revision, (record.namespace, record.revision), record.name)
         if record.alert is not None:
             discard(self._by_alert, record.alert.fingerprint, (record.canary, record.name))
         affected = frozenset(original.route for original in record.originals)

@@ -1,10 +1,10 @@
 """Updates the canaries by replicas, which annotations on a Deployment, a Service or a route object declare."""
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 
 from daemon.cluster.cache import ClusterCache
 from daemon.cluster.policy import discovery, replica_canaries
-from daemon.cluster.service_names import ServiceNames
+from daemon.cluster.service_names import ServiceNames, UnnamedCanary
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.route import CanaryBackends
 from daemon.traffic.routing.backends import base_name
@@ -92,16 +92,32 @@ class ReplicaDiscovery:
             return None
         if not (shared := self._find_shared_service(workload, stable)):
             return None
-        names = [*self._names.list_names(namespace, [(namespace, shared)], workload.name), base_name(shared)]
-        # Of several canaries behind one Service, only the first can have the name of the service.
-        rivals = (name for name, other in self._declared[namespace].values() if other == stable.name)
-        is_first = workload.name == min(self._store.workloads(namespace).keys() & rivals)
-        refs = (CanaryRef(namespace, name) for name in (*(names if is_first else ()), workload.name))
-        free = [ref for ref in refs if replica_canaries.can_replace(self._store.canary(ref), stable)]
-        if not free:
+        if not (free := self._list_names(workload, stable, shared)):
             return None
         canary = replica_canaries.build_canary(free, workload, stable, shared, self._store.canary(free[0]))
         return discovery.add_protection(canary, [self._store.services(namespace)[shared]], ())
+
+    def _list_names(self, workload: Workload, stable: Workload, shared: str) -> list[CanaryRef]:
+        """The names that no other canary has. The first is that of the canary."""
+        namespace = workload.namespace
+        declared = (name for name, other in self._declared[namespace].values() if other == stable.name)
+        canaries = self._store.workloads(namespace).keys() & declared
+        unnamed = UnnamedCanary(
+            namespace=namespace,
+            stable={(namespace, shared)},
+            stable_workload=stable.name,
+            workload=workload.name,
+            own=workload.name,
+            usual=[base_name(shared)],
+            rivals=canaries - {workload.name},
+            is_first=workload.name == min(canaries),
+        )
+
+        def keep_free(names: Iterable[str]) -> list[CanaryRef]:
+            refs = (CanaryRef(namespace, name) for name in names)
+            return [ref for ref in refs if replica_canaries.can_replace(self._store.canary(ref), stable)]
+
+        return keep_free(self._names.list_names(unnamed)) or keep_free(self._names.list_spare_names(unnamed))[:1]
 
     def _find_shared_service(self, workload: Workload, stable: Workload) -> str:
         namespace = workload.namespace

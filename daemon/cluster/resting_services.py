@@ -12,12 +12,12 @@ from collections.abc import Callable, Collection, Iterable
 
 from daemon.cluster.cache import ClusterCache
 from daemon.cluster.indexes import discard
-from daemon.cluster.policy import discovery, replica_canaries
-from daemon.cluster.service_names import ServiceNames
+from daemon.cluster.policy import discovery, replica_canaries, service_objects
+from daemon.cluster.service_names import ServiceNames, UnnamedCanary
 from daemon.model.canary import Canary, CanaryRef, Workload
 from daemon.model.revision import CanaryRevision, newest
 from daemon.model.route import Service
-from daemon.traffic.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION
+from daemon.traffic.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, base_name
 from daemon.util.concurrency.time_slices import UpdatePriority, UpdateQueue
 
 _WORKLOADS = discovery.WORKLOAD_ANNOTATION, discovery.STABLE_WORKLOAD_ANNOTATION
@@ -54,7 +54,7 @@ class RestingServices:
             self.workload_changed(ref.namespace, last.route_annotations.get(discovery.STABLE_WORKLOAD_ANNOTATION, ""))
 
     def _rebuild(self, service: Service) -> None:
-        last = self._names.find_last_release(service)
+        last = self._names.releases.find_last(service)
         self._index(service, last)
         canary = self._build(service, last) if last is not None else None
         before = self._resting.pop(service, None)
@@ -79,21 +79,64 @@ class RestingServices:
         stable = discovery.find_recorded_workload(last, self._store.workloads(namespace))
         backend = discovery.read_recorded_backend(last, STABLE_ANNOTATION)
         spec = self._store.services(namespace).get(service[1])
-        if stable is None or backend is None or spec is None or self._awaits_route(last, stable):
+        if stable is None or backend is None or spec is None:
             return None
-        # A canary Ingress usually has the name of its Service, and records of rollbacks can have that name.
+        if not all(other.is_between_routes and other.ref == own for other in self._find_users(namespace, stable.name)):
+            return None
+        is_reused = self._is_reused(last, stable)
+        if self._is_held(service, last) or (not is_reused and self._awaits_route(last, stable)):
+            return None
+        if not (refs := self._list_names(service, last, stable, is_reused=is_reused)):
+            return None
+        canary = replica_canaries.build_resting(refs, stable, backend, last)
+        canary = replica_canaries.without_canary_objects(canary) if is_reused else canary
+        return discovery.add_protection(canary, [spec], ())
+
+    def _list_names(
+        self, service: Service, last: CanaryRevision, stable: Workload, *, is_reused: bool
+    ) -> list[CanaryRef]:
+        """Empty if the service goes on under its name with other objects, or under a controller."""
+        unnamed = UnnamedCanary(
+            namespace=service[0],
+            stable={service},
+            stable_workload=stable.name,
+            workload=service_objects.read_workload(last),
+        )
+        named = (name for name in self._names.list_names(unnamed) if not self._is_of_controller(name, service))
+        names = list(named) or self._names.list_spare_names(unnamed)[:1]
+        if not names or self._is_taken(CanaryRef(service[0], names[0]), service):
+            return []
+        # A canary Ingress usually has the name of its Service, and people can know the service by it.
         removed = discovery.read_recorded_backend(last, CANARY_ANNOTATION)
-        names = [*self._names.list_names(namespace, [service], ""), *([removed.service] if removed else ())]
-        refs = [CanaryRef(namespace, name) for name in names]
-        others = filter(None, (self._store.canary(refs[0]), *self._find_users(namespace, stable.name)))
-        if not all(other.is_between_routes and other.ref == own for other in others):
-            return None
-        return discovery.add_protection(replica_canaries.build_resting(refs, stable, backend, last), [spec], ())
+        if removed is not None and not is_reused:
+            names += self._names.keep_free(unnamed, [removed.service])
+        return [CanaryRef(service[0], name) for name in names]
+
+    def _is_of_controller(self, name: str, service: Service) -> bool:
+        """Whether a controller releases another service under this name."""
+        known = self._store.canary(CanaryRef(service[0], name))
+        if known is None or not known.has_controller:
+            return False
+        return service not in known.backends.of_both_versions.services and base_name(service[1]) != name
+
+    def _is_taken(self, ref: CanaryRef, service: Service) -> bool:
+        known = self._store.canary(ref)
+        return known is not None and not (known.is_between_routes and ref == self._resting.get(service))
+
+    def _is_reused(self, last: CanaryRevision, stable: Workload) -> bool:
+        """Whether another service has the names of the canary's objects in this release. Its record can be late."""
+        users = self._find_users(last.namespace, service_objects.read_workload(last))
+        present = (user for user in users if not user.is_removed)
+        return any(user.stable_workload != stable.name for user in present) or self._names.is_reused(last)
+
+    def _is_held(self, service: Service, last: CanaryRevision) -> bool:
+        """Whether a rollback holds the routes. Until the service rests, its records can be beside another's."""
+        active = (record for record in self._store.records(last.canary) if record.is_active and record.weights)
+        releases = (self._names.releases.of_revision(last.namespace, record.revision) for record in active)
+        return any(not found or service in map(service_objects.read_stable_service, found) for found in releases)
 
     def _awaits_route(self, last: CanaryRevision, stable: Workload) -> bool:
-        workloads = self._store.workloads(last.namespace)
-        workload = workloads.get(last.route_annotations.get(discovery.WORKLOAD_ANNOTATION, ""))
-        is_held = any(record.is_active and record.weights for record in self._store.records(last.canary))
+        workload = self._store.workloads(last.namespace).get(service_objects.read_workload(last))
         if workload is None or not workload.replicas:
-            return is_held
-        return is_held or workload.template_hash != last.template_hash or not last.is_taken_over_by(stable, workload)
+            return False
+        return workload.template_hash != last.template_hash or not last.is_taken_over_by(stable, workload)

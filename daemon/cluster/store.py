@@ -8,7 +8,7 @@ import contextlib
 import dataclasses
 import functools
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Protocol
 
 from daemon.cluster.alert_correlator import AlertCorrelator
@@ -18,7 +18,15 @@ from daemon.cluster.canary_discovery import CanaryDiscovery
 from daemon.cluster.correlation.canary_identity import identify
 from daemon.cluster.correlation.canary_index import CanaryIndex, CorrelationResult
 from daemon.cluster.indexes import discard
-from daemon.cluster.policy import earlier_versions, failed_builds, overrules, summaries, unreached_pods, way_back
+from daemon.cluster.policy import (
+    earlier_versions,
+    failed_builds,
+    overrules,
+    service_objects,
+    summaries,
+    unreached_pods,
+    way_back,
+)
 from daemon.cluster.policy.discovery import has_same_declaration
 from daemon.cluster.policy.empty_routes import (
     Destinations,
@@ -29,6 +37,7 @@ from daemon.cluster.policy.empty_routes import (
 )
 from daemon.cluster.policy.replica_canaries import find_declaration
 from daemon.cluster.policy.revisions import read_verdict
+from daemon.cluster.record_owners import RecordOwners
 from daemon.cluster.replica_discovery import ReplicaDiscovery
 from daemon.cluster.resting_services import RestingServices
 from daemon.cluster.service_names import ServiceNames
@@ -95,7 +104,8 @@ class Store(ClusterCache):
         """For each request in progress, the kinds and UIDs of the objects that were dropped since it began."""
         self.burst = AlertBurst()
         self.updates = UpdateQueue()
-        self._service_names = names = ServiceNames(self)
+        self.service_names = names = ServiceNames(self)
+        self._owners = RecordOwners(self, names)
         self._by_replicas = ReplicaDiscovery(self, self.updates, names, self._find_users, self._rediscover)
         self.discovery = CanaryDiscovery(self, self.updates, names, self._by_replicas.has_canary)
         self._resting = RestingServices(self, self.updates, names, self._find_users)
@@ -188,11 +198,15 @@ class Store(ClusterCache):
             self._link(canary, known)
             if known is None or known.other_names != canary.other_names:
                 self._take_names(canary)
+            if not canary.has_controller and (known is None or _describe_place(known) != _describe_place(canary)):
+                for owner in sorted({canary.ref, *(record.canary for record in self._owners.list_releases(canary))}):
+                    self._move_records(owner)
 
     def _link(self, canary: Canary, known: Canary | None) -> None:
         if known is not None:
             self._unlink(known)
         self._canaries[canary.ref] = canary
+        self._owners.link(canary)
         for workload in _workload_names(canary):
             self._canaries_by_workload[workload].add(canary.ref)
         for service in canary.services:
@@ -204,8 +218,9 @@ class Store(ClusterCache):
             self.discovery.controller_changed(canary.ref, canary.services | (known or canary).services)
         if known is None or known.object_kind != canary.object_kind:
             self._by_replicas.namespace_changed(canary.workload_namespace)
-        if known is None or known.stable_workload != canary.stable_workload:
-            self._resting.workload_changed(canary.workload_namespace, canary.stable_workload)
+        if known is None or _workload_names(known) != _workload_names(canary):
+            for workload in (*_workload_names(canary), *_workload_names(known or canary)):
+                self._resting.workload_changed(*workload)
         self.notify(canary.ref)
 
     def _take_names(self, canary: Canary) -> None:
@@ -218,21 +233,19 @@ class Store(ClusterCache):
             self._move_records(owner)
 
     def _move_records(self, owner: CanaryRef) -> None:
-        """Those that now belong to another service. It continues a rollback from the record, as a new leader does."""
-        for rollback in self.records(owner):
-            if self._rename(rollback).canary != owner:
-                self.drop_record(rollback.namespace, rollback.name)
-                self.put_record(rollback)
+        """Those that now belong to another canary."""
+        self._move_rollbacks(self.records(owner))
         for revision in (*self.revisions(owner), *self.configuration_records(owner)):
-            if self._rename(revision).canary != owner:
+            if self._owners.assign(revision).canary != owner:
                 self.drop_revision(revision.namespace, revision.name)
                 self.put_revision(revision)
 
-    def _rename[Record: (Rollback, CanaryRevision)](self, record: Record) -> Record:
-        """Gives a record the name of its service."""
-        stored = record.stored_name or record.canary.name
-        ref = self.find_ref(CanaryRef(record.namespace, stored))
-        return record if ref == record.canary else dataclasses.replace(record, canary=ref, stored_name=stored)
+    def _move_rollbacks(self, records: Iterable[Rollback]) -> None:
+        """The new canary continues a rollback from the record, as a new leader does."""
+        for rollback in records:
+            if self._owners.assign(rollback) is not rollback:
+                self.drop_record(rollback.namespace, rollback.name)
+                self.put_record(rollback)
 
     def _add_history(self, canary: Canary) -> Canary:
         revisions, stable = self.revisions(canary.ref), self.stable_workload(canary)
@@ -241,6 +254,8 @@ class Store(ClusterCache):
         canary = limit_start(canary, self._clock.now())
         rollbacks = self.records(canary.ref)
         canary = earlier_versions.add(canary, self.configuration_records(canary.ref), revisions, rollbacks)
+        if others := self._owners.list_namesakes(canary):
+            canary = earlier_versions.without_other_services(canary, revisions, others)
         return way_back.mark(self._follow_workload(canary), revisions, rollbacks, images)
 
     def _follow_workload(self, canary: Canary) -> Canary:
@@ -269,7 +284,8 @@ class Store(ClusterCache):
                 if known.has_controller:
                     self.discovery.controller_changed(ref, known.services)
                 self._by_replicas.namespace_changed(ref.namespace)
-                self._resting.workload_changed(known.workload_namespace, known.stable_workload)
+                for workload in _workload_names(known):
+                    self._resting.workload_changed(*workload)
                 self._move_records(ref)
                 self.notify(ref)
 
@@ -283,6 +299,7 @@ class Store(ClusterCache):
         with self.updates.change(workload.namespace):
             if known is None or known.version != workload.version or known.declared_workloads != declared:
                 self.discovery.workload_changed(*filter(None, (known, workload)))
+                self.updates.add(self._canary_workload_changed, [(workload.namespace, workload.name)])
             self.updates.add(self._workload_changed, [(workload.namespace, workload.name)])
             self._by_replicas.object_changed(DEPLOYMENT, workload.namespace, workload.name, declared)
             self._resting.workload_changed(workload.namespace, workload.name)
@@ -296,23 +313,29 @@ class Store(ClusterCache):
             self._note_deletion(known)
             with self.updates.change(namespace):
                 self.discovery.workload_changed(known)
+                self.updates.add(self._canary_workload_changed, [(namespace, name)])
                 self.updates.add(self._workload_changed, [(namespace, name)])
                 self._by_replicas.object_changed(DEPLOYMENT, namespace, name, None)
                 self._resting.workload_changed(namespace, name)
 
     def put_service(self, service: ServiceSpec) -> None:
-        if service != self.services(service.namespace).get(service.name):
+        if service != (known := self.services(service.namespace).get(service.name)):
+            marks = self.service_names.replace_service(known, service)
             self._routes.set_service(service.namespace, service.name, service)
             self._by_replicas.object_changed(SERVICES.kind, service.namespace, service.name, service.declared_workloads)
-            self._service_spec_changed((service.namespace, service.name), is_redirected=service.is_redirected)
+            self._service_spec_changed((service.namespace, service.name), marks, is_redirected=service.is_redirected)
 
     def drop_service(self, namespace: str, name: str) -> None:
+        marks = self.service_names.replace_service(self.services(namespace).get(name), None)
         self._routes.set_service(namespace, name, None)
         self._by_replicas.object_changed(SERVICES.kind, namespace, name, None)
-        self._service_spec_changed((namespace, name), is_redirected=False)
+        self._service_spec_changed((namespace, name), marks, is_redirected=False)
 
-    def _service_spec_changed(self, service: Service, *, is_redirected: bool) -> None:
+    def _service_spec_changed(self, service: Service, marks: set[CanaryRef], *, is_redirected: bool) -> None:
+        """``marks`` are the names that its annotation has had before and after the change."""
+        recorded = {record.stored_ref for record in self.service_names.releases.of_services(service[0], [service])}
         with self.updates.change(service[0]):
+            self.updates.add(self._name_changed, sorted(marks | recorded))
             self.discovery.service_spec_changed(service)
             self._resting.services_changed([service])
             self.updates.add(self.notify, self.discovery.find_canaries(service))
@@ -410,15 +433,18 @@ class Store(ClusterCache):
         return None if ref is None else self._revisions[ref][name].resource_version
 
     def put_record(self, record: Rollback) -> None:
-        record = self._rename(record)
-        known = self._records.get(record.canary, record.name)
+        record = self._owners.assign(record)
+        known = self._records.find(record.namespace, record.name)
         if known is not None and _is_outdated(record, known):
             return
         with self.updates.change(record.namespace):
+            if known is not None and known.canary != record.canary:
+                self.drop_record(known.namespace, known.name)
+                known = None
             self.discovery.routes_changed(self._records.put(record))
             self._update_history(record.canary)
             if record.is_active is not (known is not None and known.is_active):
-                self._rollback_changed(record.canary)
+                self._rollback_changed(record)
             self.notify(record.canary)
 
     def drop_record(self, namespace: str, name: str) -> None:
@@ -432,15 +458,19 @@ class Store(ClusterCache):
         self._update_history(known.canary)
         with self.updates.change(namespace):
             self.discovery.routes_changed(routes)
-            self._rollback_changed(known.canary)
+            self._rollback_changed(known)
             self.notify(known.canary)
 
-    def _rollback_changed(self, ref: CanaryRef) -> None:
-        self.discovery.record_changed(ref)
-        self._resting.rollback_changed(ref)
+    def _rollback_changed(self, record: Rollback) -> None:
+        self.discovery.record_changed(record.canary)
+        self._resting.rollback_changed(record.canary)
+        for release in self.service_names.releases.of_revision(record.namespace, record.revision):
+            # The other canaries of the service wait for the name of a rolled-back one that is absent.
+            if self.canary(release.canary) is None:
+                self.updates.add(self._name_changed, [release.stored_ref])
 
     def put_revision(self, record: CanaryRevision) -> None:
-        record = self._rename(record)
+        record = self._owners.assign(record)
         if record.generation:
             self._put_configuration(record)
             return
@@ -449,8 +479,16 @@ class Store(ClusterCache):
         is_completion = known is not None and known.is_summary and known.resource_version == record.resource_version
         if known is not None and _is_outdated(record, known) and not is_completion:
             return
+        with self.updates.change(ref.namespace):
+            self._replace_revision(known, record)
+        # A record that was read for a write stays whole until the service has another release.
+        if known is None or (known.is_summary and not is_completion):
+            self._summarize_past(ref)
+
+    def _replace_revision(self, known: CanaryRevision | None, record: CanaryRevision) -> None:
+        ref = record.canary
         if known is None:
-            self.drop_revision(ref.namespace, record.name)  # another canary may have used this name
+            self.drop_revision(ref.namespace, record.name)  # it can have belonged to another canary
         self._revisions[ref][record.name] = record
         self._revision_canaries[ref.namespace, record.name] = ref
         self._held_for_neighbors.pop((ref.namespace, record.name), None)
@@ -460,29 +498,50 @@ class Store(ClusterCache):
         if not all(missed.is_resolved for missed in record.missed_alerts):
             self._with_missed_alerts[ref.namespace, record.name] = record
         self._update_history(ref)
-        with self.updates.change(ref.namespace):
-            self._index_closed_rules(ref, known, record)
-            if known is None or known.phase is not record.phase:
-                self.discovery.release_changed(record)
-            self._index_release(known, record)
-            self.notify(ref)
-        # A record that was read for a write stays whole until the service has another release.
-        if known is None or (known.is_summary and not is_completion):
-            self._summarize_past(ref)
+        self._index_closed_rules(ref, known, record)
+        if known is None or known.phase is not record.phase:
+            self.discovery.release_changed(record)
+        if self._index_release(known, record):
+            self._move_rollbacks(self.records_of_revision(record.namespace, record.revision))
+        self.notify(ref)
 
     def _summarize_past(self, ref: CanaryRef) -> None:
         records = self.revisions(ref)
         for record in summaries.list_past(records, self._clock.now()):
             self._revisions[ref][record.name] = summary = summaries.summarize(record, neighbor=records[0])
             self._revision_canaries[ref.namespace, record.name] = summary.canary
-            self._service_names.replace_record(record, summary)
+            self.service_names.releases.replace(record, summary)
 
-    def _index_release(self, before: CanaryRevision | None, after: CanaryRevision | None) -> None:
-        for service in self._service_names.replace_record(before, after):
-            with self.updates.change(service[0]):
-                self.discovery.service_spec_changed(service)
-                self._by_replicas.namespace_changed(service[0])
-                self._resting.services_changed([service])
+    def _index_release(self, before: CanaryRevision | None, after: CanaryRevision | None) -> bool:
+        """Returns whether the change can concern the name or the last release of a service without a controller."""
+        releases = self.service_names.releases
+        changed = releases.replace(before, after)
+        for record in changed:
+            sharing = releases.with_canary_objects(record.namespace, service_objects.list_canary_objects(record))
+            with self.updates.change(record.namespace):
+                self._releases_changed([record, *sharing])
+                self.updates.add(self._name_changed, [record.stored_ref])
+        return bool(changed)
+
+    def _canary_workload_changed(self, workload: tuple[str, str]) -> None:
+        """The Deployment of an earlier canary can have gone, or can run another service now."""
+        named = service_objects.ObjectName(DEPLOYMENT, *workload)
+        self._releases_changed(self.service_names.releases.with_canary_objects(named.namespace, [named]))
+
+    def _releases_changed(self, records: Iterable[CanaryRevision]) -> None:
+        self._rebuild_services(set(filter(None, map(service_objects.read_stable_service, records))))
+
+    def _name_changed(self, ref: CanaryRef) -> None:
+        """Another service, or another canary of the same one, can have the right to this name now."""
+        holder = self.canary(self.find_ref(ref))
+        held = service_objects.list_stable_services(holder) if holder is not None else set()
+        self._rebuild_services(self.service_names.list_claimants(ref) | held)
+
+    def _rebuild_services(self, stable: Iterable[Service]) -> None:
+        for service in sorted(stable):
+            self.discovery.service_spec_changed(service)
+            self._by_replicas.namespace_changed(service[0])
+            self._resting.services_changed([service])
 
     def _put_configuration(self, record: CanaryRevision) -> None:
         records = self._configurations.setdefault(record.canary, {})
@@ -626,6 +685,7 @@ class Store(ClusterCache):
         self.alerts.put(canary, identify(canary, *workloads, self._labels, self._cluster_domain))
 
     def _unlink(self, canary: Canary) -> None:
+        self._owners.unlink(canary)
         discard(self._without_router, canary.ref.namespace, canary.ref)
         for workload in _workload_names(canary):
             discard(self._canaries_by_workload, workload, canary.ref)
@@ -655,6 +715,11 @@ def _is_outdated_canary(canary: Canary, known: Canary) -> bool:
 def _claim(canary: Canary) -> tuple[bool, frozenset[Service]]:
     """The Services that discovery must leave to this canary."""
     return not canary.has_controller, canary.services
+
+
+def _describe_place(canary: Canary) -> tuple[object, ...]:
+    """What decides which records belong to a canary without a controller."""
+    return canary.names, canary.backends.stable, canary.service, canary.workload, canary.revision, canary.is_removed
 
 
 def _workload_names(canary: Canary) -> list[tuple[str, str]]:

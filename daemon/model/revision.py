@@ -301,6 +301,11 @@ class CanaryRevision:
     """It lacks the course of its release. See ``cluster.policy.summaries``."""
 
     @property
+    def stored_ref(self) -> CanaryRef:
+        """The name in ``spec.canaryRef``."""
+        return CanaryRef(self.namespace, self.stored_name or self.canary.name)
+
+    @property
     def generation(self) -> int:
         """The number of a record of the configuration. 0 for that of a revision."""
         number = re.fullmatch(rf"{CONFIGURATION_PREFIX}([0-9]{{1,9}})", self.template_hash)

@@ -169,6 +169,11 @@ class Rollback:
     """The name in ``spec.canaryRef``, if the cache has replaced it in ``canary`` with that of the service."""
 
     @property
+    def stored_ref(self) -> CanaryRef:
+        """The name in ``spec.canaryRef``."""
+        return CanaryRef(self.namespace, self.stored_name or self.canary.name)
+
+    @property
     def is_manual(self) -> bool:
         """A person has requested it, from Pullback or from the controller."""
         return self.trigger is Trigger.MANUAL or (self.failure is not None and self.failure.kind is FailureKind.ABORT)

@@ -1,6 +1,7 @@
 """What Pullback knows of a Kubernetes Service."""
 
 import dataclasses
+import datetime
 from collections.abc import Mapping
 
 from daemon.model.freeze import Freeze
@@ -29,6 +30,7 @@ class ServiceSpec:
     """The annotation ``pullback.dev/protected-canary``."""
     freeze: Freeze | None = None
     freeze_passed: str = ""
+    created_at: datetime.datetime | None = None
 
     def selects(self, labels: Mapping[str, str]) -> bool:
         return bool(self.selector) and self.selector.items() <= labels.items()

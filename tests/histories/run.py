@@ -36,12 +36,14 @@ from tests.histories.applications import (
 from tests.histories.clocks import JumpingClock, WrongClock
 from tests.histories.history import History
 from tests.histories.loans import LOAN_HISTORIES, SCALED_OBJECTS, TEAMS, LoanHistory, run_uninstall
+from tests.histories.namesakes import PAIRS, create_pair
 from tests.histories.no_router import ROLLOUTS_WITHOUT_ROUTER, NoRouterHistory
 from tests.histories.pipelines import PipelineHistory
 from tests.histories.replicas import Replicas
 from tests.histories.services import SERVICES, ServiceHistory
 from tests.support.cluster import route_shapes
 from tests.support.cluster.api import CRDS
+from tests.support.cluster.passing_objects import INGRESSES, VIRTUAL_SERVICES
 from tests.support.cluster.scripted_verdicts import ScriptedVerdicts
 from tests.support.simulation import network as simulation
 
@@ -61,7 +63,7 @@ def run_seed(seed):
     gc.set_threshold(50_000, 20, 20)
     with tempfile.TemporaryDirectory(prefix="pullback-histories-") as folder:
         try:
-            runs = (HISTORIES, Run), (PIPELINES, PipelineRun), (len(SERVICES), ServiceRun)
+            runs = (HISTORIES, Run), (PIPELINES, PipelineRun), (len(SERVICES) + PAIRS, ServiceRun)
             runs += ((ROLLOUTS_WITHOUT_ROUTER, NoRouterRun), (LOAN_HISTORIES, LoanRun))
             return [failure for run in runs for failure in simulate(seed, Path(folder), *run)]
         except Exception as error:  # noqa: BLE001 - reported with its seed; the other seeds still run
@@ -240,11 +242,13 @@ class PipelineRun(Run):
 
 
 class ServiceRun(Run):
-    """Pipelines that delete and rename the objects of their canaries."""
+    """Pipelines that delete and rename the objects of their canaries, alone and in pairs."""
 
-    WATCHED = (ROLLBACKS, DEPLOYMENTS)
+    WATCHED = (ROLLBACKS, DEPLOYMENTS, INGRESSES, VIRTUAL_SERVICES)
 
     def create_history(self, number, namespace):
+        if number >= len(SERVICES):
+            return create_pair(self, namespace, number - len(SERVICES))
         layout, is_protected = SERVICES[number]
         return ServiceHistory(self, namespace, layout, is_protected=is_protected)
 

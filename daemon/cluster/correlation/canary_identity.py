@@ -111,7 +111,7 @@ def build_identity(canary: Canary, versions: frozenset[str], hosts: frozenset[st
         applications=frozenset({*workloads, canary.service, *(name for _, name in canary.services)} - {""}),
         versions=versions,
         hosts=hosts,
-        other_names=canary.other_names,
+        other_names=canary.other_names | ({canary.own_object_name} if canary.is_under_analysis else set()),
         services=_name_whole_services(canary.backends.canary) | previews,
         stable_services=_name_whole_services(canary.backends.stable) - {name for _, name in canary.services},
         pod_hash=canary.revision if is_rollout else "",

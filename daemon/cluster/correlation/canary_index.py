@@ -92,6 +92,10 @@ class CorrelationResult:
     """With ``names_nothing``: why the alert can also be another team's."""
     unread_route: RouteRef | None = None
     """With ROUTE_UNREADABLE."""
+    names: tuple[Reference, ...] = dataclasses.field(default=(), compare=False)
+    """With UNMATCHED: the labels that name what the alert is about, and not who has reported it."""
+    named_canaries: frozenset[CanaryRef] = dataclasses.field(default=frozenset(), compare=False)
+    """With UNMATCHED: those that have an object with one of the ``names``."""
 
     def as_evidence(self, *, is_current: bool = False) -> AlertEvidence:
         doubts = self.other_rollback, self.other_owner
@@ -200,6 +204,8 @@ class CanaryIndex:
             result = unmatched(
                 f"namespace {namespace} is not watched: add it to kubernetes.namespaces (Helm chart: rbac.namespaces)"
             )
+        if result.reason is Reason.UNMATCHED:
+            result = _add_names(result, hits)
         return dataclasses.replace(result, namespace=namespace)
 
     def _is_role(self, reference: Reference, cluster: ClusterNames) -> bool:
@@ -215,7 +221,7 @@ class CanaryIndex:
     def _look_up(self, reference: Reference, by_host: HostLookup, cluster: ClusterNames) -> dict[CanaryRef, Side]:
         kind, namespace, name = reference.kind, reference.namespace, reference.name
         if kind is Kind.CANARY and CanaryRef(namespace, name) in self._identities:
-            return {CanaryRef(namespace, name): Side.CANARY}
+            return dict.fromkeys(self._list_namesakes(CanaryRef(namespace, name)), Side.CANARY)
         if kind is Kind.BACKEND and traefik_ingresses.is_name(reference.value):
             return self._look_up_ingress_backend(reference, cluster)
         found = self._find(SAME_NAMES.get(kind, kind), namespace, name)
@@ -238,6 +244,13 @@ class CanaryIndex:
         if kind is not Kind.VERSION and Side.CANARY in found.values():
             return {ref: side for ref, side in found.items() if side is Side.CANARY}
         return found
+
+    def _list_namesakes(self, ref: CanaryRef) -> list[CanaryRef]:
+        """Between the releases of a service, its name can be that of the route object of another one."""
+        if self._identities[ref].active:
+            return [ref]
+        named = self._by_name[Kind.CANARY, ref.name]
+        return [ref, *(other for other in named if other.namespace == ref.namespace and self._identities[other].active)]
 
     def _look_up_ingress_backend(self, reference: Reference, cluster: ClusterNames) -> dict[CanaryRef, Side]:
         service = cluster.ingress_backend(reference.value)
@@ -370,6 +383,14 @@ class CanaryIndex:
             remedy = f"give the rule the label {next(iter(self._labels.canary), 'canary')} with the name of the canary"
             return unmatched(f"{detail}: {', '.join(str(hit.reference) for hit in named[:4])}; {remedy}")
         return CorrelationResult(None, Reason.UNMATCHED, detail, names_nothing=True)
+
+
+def _add_names(result: CorrelationResult, hits: Sequence[_Hit]) -> CorrelationResult:
+    """Applications share version numbers and hosts, so these do not say whose alert it is."""
+    named = [hit for hit in hits if hit.reference.identifies and hit.reference.excludes]
+    named = [hit for hit in named if hit.reference.kind not in {Kind.VERSION, Kind.HOST}]
+    canaries = frozenset(ref for hit in named for ref in hit.sides)
+    return dataclasses.replace(result, names=tuple(hit.reference for hit in named), named_canaries=canaries)
 
 
 def _check_side(identity: CanaryIdentity, hits: Sequence[_Hit], clue: Clue | None) -> CorrelationResult | None:

@@ -85,6 +85,8 @@ class RouteClaim:
     is_stand_in: bool = False
     is_stable_recorded: bool = False
     """Only the record of a revision names the stable backend. See ``find_recorded_stable``."""
+    is_canary_absent: bool = False
+    """No rule of the object leads to the canary. Only an annotation or the record of a release names it."""
     selected_applications: frozenset[str] = frozenset()
     """The ``application_key`` of the Deployments that its Services can select."""
 
@@ -187,7 +189,7 @@ def find_primary(claims: Sequence[RouteClaim], held: Collection[RouteRef] = ()) 
 
 
 def has_precedence(claims: Iterable[RouteClaim], rivals: Iterable[RouteClaim]) -> bool:
-    """Whether a canary gets the name of a service that has ``rivals`` too. The oldest keeps it while it exists."""
+    """Whether a canary is older than the other canaries of its service."""
     first = min((claim.route.created, claim.route.ref) for claim in claims)
     return all(first < (rival.route.created, rival.route.ref) for rival in rivals)
 
@@ -384,8 +386,14 @@ def add_recorded_annotations(route: Route, record: CanaryRevision | None) -> Rou
     return dataclasses.replace(route, annotations={**route.annotations, **record.route_annotations})
 
 
+def without_canary_annotations(route: Route) -> Route:
+    names = CANARY_ANNOTATION, WORKLOAD_ANNOTATION
+    kept = {name: value for name, value in route.annotations.items() if name not in names}
+    return dataclasses.replace(route, annotations=kept)
+
+
 def is_named_by(record: CanaryRevision, route: Route) -> bool:
-    return route.ref.name == (record.stored_name or record.canary.name)
+    return route.ref.name == record.stored_ref.name
 
 
 def find_recorded_workload(record: CanaryRevision | None, workloads: Mapping[str, Workload]) -> Workload | None:
@@ -463,6 +471,19 @@ def find_workload(
         if labels.items() <= one.labels.items() and _application(one) in applications
     ]  # fmt: skip
     return matching[0] if len(matching) == 1 else None
+
+
+def choose_workload(named: Workload, usual: Workload | None, selector: Mapping[str, str]) -> Workload:
+    """``named`` is by an annotation that can be a copy. The pods of the Service decide against another application."""
+    if usual is None or not selector.items() <= usual.labels.items():
+        return named
+    return usual if is_other_application(usual, [named]) else named
+
+
+def is_other_application(stable: Workload | None, others: Iterable[Workload | None]) -> bool:
+    """Whether none of the ``others`` has the application of ``stable``. False if either side is unknown."""
+    applications = {_application(other) for other in others if other is not None}
+    return stable is not None and bool(applications) and _application(stable) not in applications
 
 
 def find_own_service(canary: Workload | None, workloads: Iterable[Workload], services: Iterable[ServiceSpec]) -> str:

@@ -3,6 +3,8 @@
 import dataclasses
 from collections.abc import Iterable, Sequence
 
+import msgspec
+
 from daemon.cluster.policy import bake_failures
 from daemon.model.canary import Canary
 from daemon.model.configuration import NO_HISTORY
@@ -27,3 +29,16 @@ def add(
     if (history, failed) == (canary.configuration, canary.failed_revisions):
         return canary
     return dataclasses.replace(canary, configuration=history, failed_revisions=failed)
+
+
+def without_other_services(canary: Canary, own: Sequence[CanaryRevision], others: Sequence[CanaryRevision]) -> Canary:
+    """Removes the versions of ``others`` from the log. Two services that have had one name have written one log."""
+    templates = {record.stable_template for record in others} - {record.stable_template for record in own}
+    images = {record.images for record in others} - {record.images for record in own}
+    log = canary.configuration
+    stable = tuple(
+        entry for entry in log.stable if entry.revision not in templates and entry.version.images not in images
+    )
+    if stable == log.stable:
+        return canary
+    return dataclasses.replace(canary, configuration=msgspec.structs.replace(log, stable=stable))

@@ -159,6 +159,12 @@ def build_canary(
     )
 
 
+def without_canary_objects(resting: Canary) -> Canary:
+    """For a result of ``build_resting`` whose canary had objects that another service has the names of now."""
+    backends = dataclasses.replace(resting.backends, canary=frozenset())
+    return dataclasses.replace(resting, workload="", explicit_backends=backends)
+
+
 def build_resting(names: Sequence[CanaryRef], stable: Workload, backend: Backend, last: CanaryRevision) -> Canary:
     """A service of which only stable is left. It has the revision of its ``last`` release."""
     canary = read_recorded_backend(last, CANARY_ANNOTATION)

@@ -9,6 +9,7 @@ from daemon.model import loans
 from daemon.model.annotations import FREEZE, FREEZE_PASSED, PROTECTED_CANARY, read_declared_workloads
 from daemon.model.freeze import read_freeze
 from daemon.model.service import ServicePort, ServiceSpec
+from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import mapping, sequence, string_map, text
 
 _MAX_PORTS = 100
@@ -33,6 +34,7 @@ def read_service(document: Mapping[str, Any]) -> ServiceSpec:
         protected_canary=annotations.get(PROTECTED_CANARY, "").strip(),
         freeze=read_freeze(annotations.get(FREEZE)),
         freeze_passed=annotations.get(FREEZE_PASSED, "").strip(),
+        created_at=formats.parse_time(metadata.get("creationTimestamp")),
     )
 
 

@@ -32,7 +32,7 @@ def plan(client: KubernetesClient, store: Store, canary: Canary) -> list[Change]
 
 def list_marked(store: Store) -> set[CanaryRef]:
     """The names under which services were protected. Such a canary can be absent until its next release."""
-    return {CanaryRef(spec.namespace, spec.protected_canary) for spec in _find_marked(store)}
+    return {store.service_names.name_marked(spec) for spec in _find_marked(store)}
 
 
 def add_other_names(store: Store, refs: Iterable[CanaryRef]) -> set[CanaryRef]:
@@ -46,7 +46,7 @@ def plan_removal(client: KubernetesClient, store: Store, is_selected: Callable[[
     stable = {backend.key for canary in canaries for backend in canary.backends.stable}
     for spec in _find_marked(store):
         service = spec.namespace, spec.name
-        if service in stable or is_selected(CanaryRef(spec.namespace, spec.protected_canary)):
+        if service in stable or is_selected(store.service_names.name_marked(spec)):
             stable.add(service)
             yield _plan_erasure(client, SERVICES, CanaryRef(*service), [annotations.PROTECTED_CANARY])
     objects = {canary.own_route for canary in store.canaries()}

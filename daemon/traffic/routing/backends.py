@@ -97,6 +97,8 @@ def infer_backends(route: Route) -> CanaryBackends | None:
     used = frozenset(used_backends(route.rules))
     canary_value = route.annotations.get(CANARY_ANNOTATION, "").strip()
     stable_value = route.annotations.get(STABLE_ANNOTATION, "").strip()
+    if canary_value and _are_copied([canary_value, stable_value], route, used):
+        canary_value = stable_value = ""
     if canary_value:
         canary = _named(canary_value, route, used)
         stable = _named(stable_value, route, used) if stable_value else (
@@ -111,6 +113,14 @@ def infer_backends(route: Route) -> CanaryBackends | None:
         return None
     shared = frozenset(one.key for one in canary) - whole_services(canary)
     return CanaryBackends(route.ref.namespace, canary, stable - canary, shared)
+
+
+def _are_copied(values: Iterable[str], route: Route, used: frozenset[Backend]) -> bool:
+    """Whether annotations name only Services of another application, while the object has both of its own versions."""
+    named = {base_name(one.service) for value in values if value for one in _named(value, route, used)}
+    if not named.isdisjoint(base_name(one.service) for one in used):
+        return False
+    return bool(_find_related(used, frozenset(one for one in used if is_canary_name(one.subset or one.service))))
 
 
 def has_canary_annotation(route: Route) -> bool:

@@ -128,7 +128,9 @@ class TestAlerts:
         shop, intruder = shared_cluster.shop, shared_cluster.intruder
         await release(shop)
         await shared_cluster.grant("pullback.dev", "canaryrevisions", "canaryrevisions/status")
-        await intruder.create(ROUTES, virtual_service("claim", {"route": [to("web")]}))
+        owner = intruder if names_own_services else shop
+        stable = to(f"{APP}-stable.{owner.namespace}.svc.cluster.local")
+        await intruder.create(ROUTES, virtual_service("claim", {"route": [stable]}))
         reference = {"apiVersion": "networking.istio.io/v1", "kind": "VirtualService", "name": "claim"}
         record = {"apiVersion": "pullback.dev/v1alpha1", "kind": "CanaryRevision", "metadata": {"name": "claim"}}
         spec = {"canaryRef": reference, "templateHash": "a"}
@@ -139,7 +141,6 @@ class TestAlerts:
                 return response.status == 201
 
         await eventually(is_created)
-        owner = intruder if names_own_services else shop
         services = {track: f"{APP}-{track}.{owner.namespace}" for track in ("canary", "stable")}
         status = {"phase": "Analysing", "revision": "a", "routeAnnotations": pullback_annotations(**services)}
         await intruder.merge(REVISIONS, "claim/status", {"status": status})

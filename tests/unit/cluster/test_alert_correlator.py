@@ -12,6 +12,7 @@ from daemon.cluster.correlation.canary_index import CanaryIndex
 from daemon.model.alert import DefaultMode, LabelNames
 from daemon.model.canary import CanaryRef
 from daemon.model.rollback import RollbackPhase, Timeline
+from daemon.model.service import ServiceSpec
 from tests.support.builders import objects as builders
 from tests.support.builders import samples
 from tests.support.builders.identities import CART, identity
@@ -187,12 +188,25 @@ def test_a_configured_fallback_keeps_its_meaning(mode, url):
         ({"namespace": "production", "deployment": "cart"}, ["cart"]),
         ({"namespace": "bank", "deployment": "ledger"}, []),
         ({"version": "failed-v2"}, []),
+        ({"job": "podinfo-canary"}, []),
+        ({"job": "ledger"}, []),
+        ({"pod": "payments-7c9d8f6b5-x2x7q"}, []),
+        ({"namespace": SHOP, "deployment": "payments"}, []),
+        ({"namespace": SHOP, "service": "payments-metrics"}, []),
+        ({"namespace": SHOP, "service": "scraped"}, ["cart"]),
+        ({"job": "cart-canary"}, ["cart"]),
+        ({"job": "unknown-job"}, ["cart"]),
+        ({"job": "gateway"}, ["cart"]),
+        ({"job": "ledger", "exported_job": "typo"}, ["cart"]),
     ],
 )
 def test_an_alert_without_a_match_is_reported_to_the_canaries_that_it_can_concern(labels, candidates):
     cluster = observe(FLAGGER)
     cluster.put(builders.deployment("bank", "ledger"), builders.deployment(SHOP, version="failed-v2"))
     cluster.put(builders.canary(SHOP) | {"status": builders.canary_status("Failed")})
+    cluster.put(builders.deployment("istio-system", "gateway"))
+    for name, app in (("payments-metrics", "payments"), ("scraped", "cart")):
+        cluster.view.store.put_service(ServiceSpec(SHOP, name, {"app": app}, ()))
     snapshots = cluster.view.snapshots
     assert [ref.name for ref in snapshots.find_candidates(snapshots.correlate(labels))] == candidates
 
