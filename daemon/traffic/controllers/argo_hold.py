@@ -9,7 +9,7 @@ pass. So ``hold_step`` chooses a step that lets each check of the Rollout run an
 The start of a pause is a time of Argo Rollouts, whose clock can be minutes off, and can jump (invariant 23). So:
 
 - That a start lies in Pullback's future does not make it Pullback's own. Only the annotation of a hold does, or a
-  distance of years.
+  distance that no wrong clock explains.
 - A hold prolongs the pause by more than a clock is wrong. The annotation keeps the start to which it returns.
 - Argo Rollouts decides when a pause is over. Pullback dates one that has passed so early that every clock agrees.
 
@@ -139,12 +139,25 @@ def _find_pause_start(
     if step < progress.index or progress.is_resumed:
         start = now - duration - _MAX_CLOCK_ERROR
     else:
-        start = _read_pause_start(held, step) or _find_real_start(progress.paused_at or now, now)
+        start = _read_pause_start(progress, held, now) or _find_real_start(progress.paused_at or now, now)
     return start.replace(microsecond=0)
 
 
-def _read_pause_start(held: HeldAt | None, step: int) -> datetime.datetime | None:
-    return held.pause_start if held is not None and held.step == step else None
+def _read_pause_start(
+    progress: RolloutProgress, held: HeldAt | None, now: datetime.datetime
+) -> datetime.datetime | None:
+    """The start to which the present pause returns after a hold. None if no hold is known to have moved it.
+
+    ``kubectl replace`` removes the annotation. A pause that ends as after a renewal then starts anew.
+    """
+    if held is not None and held.step == progress.index and held.pause_start is not None:
+        return held.pause_start
+    start = progress.paused_at and _find_real_start(progress.paused_at, now)
+    duration = progress.steps[progress.index].duration
+    if start is None or duration is None:
+        return None
+    is_renewed = start > now and _MAX_CLOCK_ERROR < start + duration - now < _LEASE + _RENEWAL
+    return now if is_renewed else None
 
 
 def _plan_pause(
@@ -175,7 +188,7 @@ def _plan_end(canary: Canary, progress: RolloutProgress, held: HeldAt | None, no
     change = _plan_stray_pause(progress) if held is not None else None
     if start is not None and _is_pause(progress, index):
         duration = progress.steps[index].duration
-        own_start = _find_start_after_hold(start, duration, _read_pause_start(held, index), now)
+        own_start = _find_start_after_hold(start, duration, _read_pause_start(progress, held, now), now)
         if rest is not None and duration is None and not progress.other_pauses:
             change = StepChange(index, resumes=True)
         elif own_start != start:

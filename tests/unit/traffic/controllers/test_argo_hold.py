@@ -97,6 +97,13 @@ def test_a_pause_needs_no_renewal_and_its_end_restores_the_start(cause):
     assert plan((20, TIMED), None, **state) == Enforcement(step=StepChange(1, ago(12)))
 
 
+@pytest.mark.parametrize("is_held_again", [True, False])
+def test_a_prolonged_pause_starts_anew_if_a_person_has_removed_the_annotation(is_held_again):
+    prolonged = plan((20, TIMED), Cause.SUSPICION, index=1, paused_at=ago(12)).step.paused_at
+    held = plan((20, TIMED), Cause.SUSPICION, index=1, paused_at=prolonged).held_at if is_held_again else None
+    assert plan((20, TIMED), None, held=held, index=1, paused_at=prolonged).step == StepChange(1, NOW)
+
+
 def test_nobody_has_to_end_a_manual_pause_twice():
     steps = (20, MANUAL, 40, MANUAL, 60, MANUAL)
     held = plan(steps, Cause.STRIKE, index=5, paused_at=NOW).held_at
