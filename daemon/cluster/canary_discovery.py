@@ -527,7 +527,8 @@ class CanaryDiscovery:
         if not names and keep_free([route.ref.name]):
             names = keep_free(self._names.list_spare_names(unnamed))[:1]
         own_routes = (one.route.ref.name for one in claims if one.route.ref.namespace == one.owner)
-        own_service = min((name for _, name in whole_services(backends.canary)), default="")
+        # With subsets, it is the Service that both versions share.
+        own_service = min((name for _, name in whole_services(backends.canary) or backends.shared), default="")
         return names and [*names, *self._names.keep_free(unnamed, [*own_routes, own_service])]
 
     def _describe_unnamed(
