@@ -17,6 +17,7 @@ from daemon.model.cause import Cause
 from daemon.model.comparison import read_comparison
 from daemon.model.release_memory import Source
 from daemon.model.verdict import CanaryVerdict, can_hold
+from daemon.traffic.controllers import argo_strike
 
 
 def read_stored(store: Store, canary: Canary, stage: Stage) -> CanaryVerdict | None:
@@ -76,6 +77,7 @@ def add_analysis(
     has_lost_traffic = canary.is_held or (seen.ready == 0 and seen.crashes_since is not None)
     rises_by_gates = not canary.has_controller or (canary.has_gates and bool(canary.weight_steps))
     can_return = canary.has_gates and can_hold(canary) and not canary.is_by_replicas
+    can_return |= _can_delay_pods(canary, situation.at)
     can_stable_serve, hold = stable is None or stable.can_serve, canary.current_hold
     has_capacity = _has_pods_for_strike(store, canary, state.memory.weight)
     return situation._replace(
@@ -93,6 +95,13 @@ def add_analysis(
         has_alerts="alerts" in protection.evaluate(canary, situation.at).signals,
         is_sight_waived=hold is not None and hold.cause is Cause.LOST_SIGHT and bool(hold.ended_by),
     )
+
+
+def _can_delay_pods(canary: Canary, now: datetime.datetime) -> bool:
+    """Whether a strike takes a Rollout to 0%. A strike that has begun has decided this already."""
+    if (hold := canary.current_hold) is not None and hold.cause is Cause.STRIKE:
+        return hold.delays_pods
+    return argo_strike.can_begin(canary, now)
 
 
 def _has_pods_for_strike(store: Store, canary: Canary, weight: float) -> bool:

@@ -100,6 +100,8 @@ WEBHOOKS = Loan("webhooks", _CANARY, (*_ANALYSIS, "webhooks"), list)
 
 PAUSE = Loan("pause", _ROLLOUT, ("spec", "paused"), bool, value=True, is_switch=True)
 """Holds a Rollout that cannot wait in a pause step."""
+READY_DELAY = Loan("ready-delay", _ROLLOUT, ("spec", "minReadySeconds"), int)
+"""Takes a Rollout to 0% for a strike."""
 ROLLBACK_WINDOW = Loan("rollback-window", _ROLLOUT, ("spec", "rollbackWindow"), dict)
 """With this field, Argo Rollouts undoes the abort of a recent revision."""
 
@@ -140,6 +142,7 @@ LOANS = (
     RESUME,
     WEBHOOKS,
     PAUSE,
+    READY_DELAY,
     ROLLBACK_WINDOW,
     SCALE_UP,
     PAUSED_REPLICAS,

@@ -58,6 +58,12 @@ class RolloutProgress:
     """The plugin of the present step was successful. Unlike an analysis, it does not run again after a return."""
     clock_lead: datetime.timedelta = datetime.timedelta()
     """How far the controller's clock is known to be ahead. It ends its pauses by that clock."""
+    has_background_analysis: bool = False
+    """The strategy has one, also if it has not started yet."""
+    ready_delay: int = 0
+    """The ``spec.minReadySeconds`` that Pullback has set."""
+    max_ready_delay: int = 0
+    """Argo Rollouts rejects a delay that reaches its progress deadline. This is 0 if the field is the team's."""
 
     @property
     def running_check(self) -> StepCheck | None:
@@ -145,7 +151,9 @@ class Enforcement:
     step: StepChange | None = None
     is_paused: bool | None = None
     """``spec.paused`` of a Rollout."""
+    ready_delay: int | None = None
+    """``spec.minReadySeconds`` of a Rollout. 0 gives the field back."""
 
     @property
     def changes_controller(self) -> bool:
-        return self.step is not None or self.is_paused is not None
+        return self.step is not None or self.is_paused is not None or self.ready_delay is not None

@@ -2,6 +2,7 @@
 
 import asyncio
 import datetime
+import itertools
 
 import pytest
 
@@ -91,8 +92,8 @@ async def test_a_hold_outlasts_a_promotion_by_one_step_and_a_route_at_zero(start
     await release.until(lambda: is_promoted(release))
 
 
-@pytest.mark.parametrize(("strategy", "weight"), [({}, 25), ({"dynamicStableScale": True}, 75)], ids=str)
-async def test_a_strike_returns_a_rollout_to_its_first_step_if_stable_has_the_pods(start, judge, strategy, weight):
+@pytest.mark.parametrize(("strategy", "weight"), [({}, 0), ({"dynamicStableScale": True}, 75)], ids=str)
+async def test_a_strike_takes_the_weight_of_a_rollout_if_stable_has_the_pods(start, judge, strategy, weight):
     release = await start(Argo(steps=steps(25, TIMED, 75, MANUAL), **strategy))
     await release.deploy("v2")
     await release.until(lambda: release.percent("v2") == 75 and (not strategy or release.ready("v1") == 1))
@@ -103,6 +104,96 @@ async def test_a_strike_returns_a_rollout_to_its_first_step_if_stable_has_the_po
     await assert_stays(release, weight)
     judge(HEALTHY)
     await release.until(lambda: release.percent("v2") == 75 and not is_held(release))
+
+
+def read_delay(release):
+    return release.objects[ROLLOUT]["spec"].get("minReadySeconds")
+
+
+async def strike(release, judge):
+    judge(STRUCK)
+    await release.until(lambda: release.percent("v2") == 0)
+
+
+@pytest.mark.parametrize("router", ["traefik", "nginx", "subsets", "ping-pong"])
+async def test_a_strike_takes_a_rollout_to_zero_without_an_abort(start, judge, router):
+    release = await start(Argo(router, steps=steps(25, TIMED, 75, MANUAL)))
+    await release.deploy("v2")
+    await release.until(lambda: release.percent("v2") == 75 and release.driver.is_waiting(release))
+    pods = {pod["metadata"]["name"] for pod in release.pods("v2")}
+
+    await strike(release, judge)
+
+    await release.patch(ROLLOUT, spec={"replicas": 6})
+    await release.until(lambda: release.ready("v1") == 6)
+    await assert_stays(release, 0, seconds=20)
+    assert pods & {pod["metadata"]["name"] for pod in release.pods("v2")}
+    judge(HEALTHY)
+    await release.until(lambda: release.percent("v2") == 25 and read_delay(release) is None)
+    await release.until(lambda: release.percent("v2") == 75 and not is_held(release))
+    await release.promote("v2")
+    assert "Degraded" not in {one.get("status", {}).get("phase") for _, _, one in release.events}
+
+
+async def test_a_rollback_in_a_strike_leaves_no_delay(start, judge):
+    release = await start(Argo(steps=steps(25, MANUAL)))
+    await release.deploy("v2")
+    await strike(release, judge)
+
+    await release.alert()
+
+    await release.until(lambda: release.condition("Completed") and read_delay(release) is None)
+    assert [share for share, _ in itertools.groupby(share for share, _ in release.history("v2"))] == [0, 25, 0]
+
+
+@pytest.mark.parametrize("version", ["v3", "v1"], ids=["fix", "undo"])
+async def test_the_next_version_does_not_wait_for_the_delay_of_a_strike(start, judge, version):
+    release = await start(Argo(steps=steps(25, MANUAL)))
+    await release.deploy("v2")
+    await strike(release, judge)
+    judge(None)
+
+    await release.driver.deploy(release, version)
+
+    async with asyncio.timeout(30):
+        await release.until(lambda: read_delay(release) is None)
+        await release.until(lambda: release.percent("v3") == 25 or release.driver.is_settled(release))
+
+
+async def test_a_pause_in_a_strike_keeps_the_rollout_at_zero(start, judge):
+    release = await start(Argo(steps=steps(25, MANUAL)))
+    await release.deploy("v2")
+    await strike(release, judge)
+    await release.command("pause")
+
+    judge(HEALTHY)
+
+    await assert_stays(release, 0, seconds=8)
+    await release.command("resume")
+    await release.until(lambda: release.percent("v2") == 25)
+
+
+async def test_a_strike_does_not_take_turns_with_a_client_that_removes_the_delay(start, judge):
+    release = await start(Argo(steps=steps(25, MANUAL)))
+    await release.deploy("v2")
+    await strike(release, judge)
+    await assert_stays(release, 0, seconds=11)
+
+    await release.patch(ROLLOUT, spec={"minReadySeconds": None})
+
+    await release.until(lambda: release.percent("v2") == 25)
+    await assert_stays(release, 25, seconds=8)
+
+
+async def test_a_strike_leaves_the_delay_of_a_team(start, judge):
+    release = await start(Argo(steps=steps(25, MANUAL), spec={"minReadySeconds": 1}))
+    await release.deploy("v2")
+
+    judge(STRUCK)
+
+    await release.until(lambda: is_held(release))
+    await assert_stays(release, 25, seconds=4)
+    assert read_delay(release) == 1
 
 
 @pytest.mark.parametrize("by_person", [True, False])

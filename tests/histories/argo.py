@@ -2,7 +2,8 @@
 
 It restores the weight of its step at once, accepts an abort, and keeps the pods of an aborted revision for 30 seconds.
 With ``spec.paused``, it scales nothing and starts no revision. It can be down, and it can miss an event. After its
-pause step, it starts the other pods for some seconds, and then promotes the revision.
+pause step, it starts the other pods for some seconds, and then promotes the revision. A pod that is younger than
+``spec.minReadySeconds`` gets no weight, and completes no step.
 """
 
 import datetime
@@ -45,6 +46,7 @@ class ArgoRollouts:
         self._loop, self._api, self._namespace = loop, api, namespace
         self._version, self._is_ready, self._aborted_at, self._is_queued = "", False, None, False
         self._released_at, self._complete_at = None, 0.0
+        self.ready_at = 0.0
         self.down_until, self.stable = 0.0, "v1"
 
     def install(self):
@@ -79,10 +81,11 @@ class ArgoRollouts:
         elif version == self.stable:
             self._set_weight(0)
         else:
-            self._set_weight(WEIGHT if self._is_ready else 0)
+            is_available = self._is_ready and self._has_waited(rollout["spec"].get("minReadySeconds", 0))
+            self._set_weight(WEIGHT if is_available else 0)
             if not is_paused:
                 self._scale_stable(rollout["spec"]["replicas"])
-            if self._is_ready and not is_paused:
+            if is_available and not is_paused:
                 self._follow_steps(rollout["spec"]["strategy"]["canary"]["steps"][1]["pause"].get("duration"), status)
 
     def set_clock_forward(self, seconds):
@@ -93,6 +96,12 @@ class ArgoRollouts:
     def _move_clock(self, seconds):
         self._clock.error += datetime.timedelta(seconds=seconds)
         self.notice_change()
+
+    def _has_waited(self, seconds):
+        left = self.ready_at + seconds - self._loop.time()
+        if left > 0:
+            self._loop.call_later(left + 0.01, self.notice_change)
+        return left <= 0
 
     def limit_pause(self):
         """Until then, the pause waits for a person."""
@@ -160,7 +169,7 @@ class ArgoRollouts:
     def _finish_start(self, version):
         if version == self._version and self._aborted_at is None and version not in self._never_ready:
             self._set_pods(version, 1)
-            self._is_ready = True
+            self._is_ready, self.ready_at = True, self._loop.time()
 
     def _abort(self, status, is_paused):
         self._set_weight(0)

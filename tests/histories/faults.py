@@ -6,6 +6,8 @@ import math
 from tests.histories.applications import ROUTES
 
 RECORDS = ("rollbacks", "canaryrevisions")
+LONGEST_BACKOFF_SECONDS = 65
+"""A task that has failed often waits for up to a minute."""
 
 
 def add_request_fault(run, **where):

@@ -14,9 +14,6 @@ from tests.histories.argo import MANAGER, NAME, REPLICA_SETS, ROLLOUTS
 from tests.histories.history import RECOVERY_SECONDS
 from tests.support.simulation import network as simulation
 
-ROLLOUTS_WITHOUT_ROUTER = 10
-_LONGEST_BACKOFF_SECONDS = 65
-
 
 class RolloutWithoutRouter:
     """The Rollout of one namespace, with its controller and its pods. Stable is always v1."""
@@ -173,7 +170,7 @@ class RemovalObserver:
     async def follow_pods(self):
         """After the faults, a task that has failed often can still wait for a minute."""
         await self._run.calm.wait()
-        await asyncio.sleep(_LONGEST_BACKOFF_SECONDS)
+        await asyncio.sleep(faults.LONGEST_BACKOFF_SECONDS)
         since = None
         while True:
             has_spare_pods = self._application.count_wanted("v2") > self.count_needed()
@@ -208,7 +205,7 @@ class NoRouterHistory:
         run.start_for(application, self.observer.follow_pods())
         if self._is_late:
             await run.calm.wait()
-            await asyncio.sleep(_LONGEST_BACKOFF_SECONDS)
+            await asyncio.sleep(faults.LONGEST_BACKOFF_SECONDS)
         await asyncio.sleep(self._random.uniform(0, 50))
         run.start_for(application, self._disturb())
         await asyncio.sleep(self._random.uniform(0, 10))

@@ -37,10 +37,11 @@ from tests.histories.clocks import JumpingClock, WrongClock
 from tests.histories.history import History
 from tests.histories.loans import LOAN_HISTORIES, SCALED_OBJECTS, TEAMS, LoanHistory, run_uninstall
 from tests.histories.namesakes import PAIRS, create_pair
-from tests.histories.no_router import ROLLOUTS_WITHOUT_ROUTER, NoRouterHistory
+from tests.histories.no_router import NoRouterHistory
 from tests.histories.pipelines import PipelineHistory
 from tests.histories.replicas import Replicas
 from tests.histories.services import SERVICES, ServiceHistory
+from tests.histories.strikes import StrikeHistory
 from tests.support.cluster import route_shapes
 from tests.support.cluster.api import CRDS
 from tests.support.cluster.passing_objects import INGRESSES, VIRTUAL_SERVICES
@@ -49,6 +50,7 @@ from tests.support.simulation import network as simulation
 
 HISTORIES = 40
 PIPELINES = 2 * len(route_shapes.KINDS)
+ROLLOUT_HISTORIES = 20
 FAULT_SECONDS = 80
 
 
@@ -64,7 +66,7 @@ def run_seed(seed):
     with tempfile.TemporaryDirectory(prefix="pullback-histories-") as folder:
         try:
             runs = (HISTORIES, Run), (PIPELINES, PipelineRun), (len(SERVICES) + PAIRS, ServiceRun)
-            runs += ((ROLLOUTS_WITHOUT_ROUTER, NoRouterRun), (LOAN_HISTORIES, LoanRun))
+            runs += ((ROLLOUT_HISTORIES, RolloutRun), (LOAN_HISTORIES, LoanRun))
             return [failure for run in runs for failure in simulate(seed, Path(folder), *run)]
         except Exception as error:  # noqa: BLE001 - reported with its seed; the other seeds still run
             return [Failure("the run", [repr(error)], traceback.format_exc().splitlines())]
@@ -253,13 +255,11 @@ class ServiceRun(Run):
         return ServiceHistory(self, namespace, layout, is_protected=is_protected)
 
 
-class NoRouterRun(Run):
-    """Rollouts whose pods share one Service."""
+class RolloutRun(Run):
+    """The two ways to stop a Rollout that need no write to a route."""
 
-    WATCHED = (ROLLBACKS, ROLLOUTS, REPLICA_SETS)
-
-    def create_history(self, _number, namespace):
-        return NoRouterHistory(self, namespace)
+    def create_history(self, number, namespace):
+        return (NoRouterHistory if number % 2 else StrikeHistory)(self, namespace)
 
 
 class LoanRun(Run):
@@ -306,7 +306,7 @@ def _describe(resource, value):
     facts = {
         "shares": shares(value) if resource == ROUTES else None,
         "image": value.get("spec", {}).get("template", {}).get("spec", {}).get("containers", [{}])[0].get("image"),
-        **{name: value["spec"].get(name) for name in ("replicas", "paused", "trigger")},
+        **{name: value["spec"].get(name) for name in ("replicas", "paused", "minReadySeconds", "trigger")},
         **{
             name: status.get(name)
             for name in ("phase", "abort", "readyReplicas", "configDigests", "stableConfigDigests")

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import dataclasses
 import datetime
+import functools
 from collections.abc import Sequence
 from typing import Any
 
@@ -19,6 +20,7 @@ from daemon.kubernetes.argo_rollouts.rollout import (
     read_replica_set,
 )
 from daemon.kubernetes.borrowing.borrower import Borrower
+from daemon.kubernetes.borrowing.edit import Edit
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.workloads import deployments
 from daemon.kubernetes.workloads.deployments import read_max_unavailable
@@ -145,6 +147,9 @@ class ArgoRolloutsAdapter:
         """A pause is first, so that Argo Rollouts does not leave the step again. Its end is last."""
         version = canary.resource_version
         borrower = self._find_borrower(canary)
+        if (delay := enforcement.ready_delay) is not None:
+            delayed = await borrower.write(functools.partial(_set_ready_delay, delay), version)
+            version = delayed["metadata"]["resourceVersion"]
         if enforcement.is_paused:
             # During an analysis, Argo Rollouts writes the status often. A pause alone only restricts, so it may follow
             # any version (invariant 17).
@@ -161,7 +166,7 @@ class ArgoRolloutsAdapter:
         document = await self._repeat(canary, version)
         if enforcement.held_at is None or enforcement.held_at.step is None:
             document = await self._repeat(canary, None)  # a hold that has ended leaves nothing behind
-        if enforcement.is_paused is not None:
+        if enforcement.is_paused is not None or delay is not None:
             # The write is complete, so an error must not repeat it. The leader finishes the hand-over.
             with contextlib.suppress(errors.ExternalError):
                 document = await borrower.hand_over(document)
@@ -284,6 +289,13 @@ class ArgoRolloutsAdapter:
 
     async def _merge(self, canary: Canary, body: Json) -> dict[str, Any]:
         return await self._client.merge(self._actor, ROLLOUTS, canary.ref.namespace, canary.ref.name, body)
+
+
+def _set_ready_delay(seconds: int, edit: Edit) -> None:
+    if seconds:
+        edit.borrow(loans.READY_DELAY, seconds)
+    else:
+        edit.give_back(loans.READY_DELAY)
 
 
 def _has_moved_on(rollout: Rollout | None, known: Canary) -> bool:

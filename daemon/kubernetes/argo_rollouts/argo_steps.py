@@ -6,17 +6,23 @@ from collections.abc import Iterator, Sequence
 from daemon.kubernetes import controller_clock
 from daemon.kubernetes.adapter import Json
 from daemon.kubernetes.argo_rollouts.argo_traffic import read_count, read_max_weight
+from daemon.kubernetes.borrowing import marks
+from daemon.model import loans
 from daemon.model.rollout_steps import RolloutProgress, RolloutStep, StepChange, StepCheck
 from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import mapping, sequence, text
 
 _PAUSE_REASON = "CanaryPauseStep"
+_DEFAULT_DEADLINE_SECONDS = 600
 _MAX_PAUSE_SECONDS = 365 * 86400
 
 
 def read_progress(document: Json, *, has_own_pause: bool) -> RolloutProgress:
+    spec = mapping(document.get("spec"))
     status = mapping(document.get("status"))
-    strategy = mapping(mapping(mapping(document.get("spec")).get("strategy")).get("canary"))
+    strategy = mapping(mapping(spec.get("strategy")).get("canary"))
+    is_teams_delay = "minReadySeconds" in spec and marks.find_in_force(document, loans.READY_DELAY) is None
+    deadline = read_count(spec.get("progressDeadlineSeconds", _DEFAULT_DEADLINE_SECONDS))
     conditions = [mapping(one) for one in sequence(status.get("pauseConditions"))]
     start = next((one.get("startTime") for one in conditions if one.get("reason") == _PAUSE_REASON), None)
     step_analysis = mapping(mapping(status.get("canary")).get("currentStepAnalysisRunStatus"))
@@ -35,6 +41,9 @@ def read_progress(document: Json, *, has_own_pause: bool) -> RolloutProgress:
         has_passed_plugin=_has_passed_plugin(status),
         background_start=0 if background.get("status") == "Successful" else starting_step,
         other_pauses=tuple(condition for condition in conditions if condition.get("reason") != _PAUSE_REASON),
+        has_background_analysis=strategy.get("analysis") is not None,
+        ready_delay=0 if is_teams_delay else read_count(spec.get("minReadySeconds")),
+        max_ready_delay=0 if is_teams_delay else deadline - 1,
     )
 
 

@@ -62,9 +62,13 @@ def advise_on_hold(ref: CanaryRef, outlook: str) -> tuple[Advice, Advice]:
 
 def describe_strike(verdict: CanaryVerdict, canary: Canary) -> Account:
     title = "has another strike" if len(verdict.strikes) > 1 else "has harmed users: first strike"
-    if canary.strikes_at_first_step:
+    # The hold of a Rollout says which strike it gets, and can be stored after the verdict.
+    is_decided = canary.progress is None or (
+        canary.current_hold is not None and canary.current_hold.cause is Cause.STRIKE
+    )
+    if is_decided and canary.strikes_at_first_step:
         users = "The canary goes back to its first step, where some users still get it."
-    elif can_hold(canary):
+    elif is_decided and can_hold(canary):
         users = "The canary loses its traffic for a while, and then starts again."
     else:
         users = "The strike limits the traffic of the canary for a while."
@@ -79,6 +83,8 @@ def describe_unreached(verdict: CanaryVerdict, canary: Canary) -> Account:
     users = "The canary loses its traffic until you decide."
     if canary.strikes_at_first_step or not can_hold(canary):
         users = "Users can be affected: the canary keeps a part of its weight, and answers no request."
+    elif canary.is_struck_by_delay:
+        users = "The canary has no traffic now, but gets its first weight back within progressDeadlineSeconds."
     return Account(
         f"{canary.ref}: no request reaches the canary, and its release waits for you",
         users,

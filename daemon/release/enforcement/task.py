@@ -9,7 +9,7 @@ from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy import revisions
 from daemon.cluster.route_writer import RouteWriter
 from daemon.detection.request_monitor import RequestMonitor
-from daemon.model import protocols
+from daemon.model import loans, protocols
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.cause import Cause
 from daemon.model.gate import ENFORCED_STAGE
@@ -72,6 +72,7 @@ class LimitTask(Task):
         if canary is None or canary.is_by_replicas or canary.deleting:
             return False
         has_leftovers = canary.hold is not None or limit_plan.has_outlived_attempt(canary)
+        has_leftovers |= loans.READY_DELAY in canary.borrowed
         if not has_leftovers and self._snapshots.active_rollback(canary, self._states.get(ref)):
             return bool(revisions.find_owner_weights(self._store.revisions(ref), canary))
         plan = self._plan(canary)

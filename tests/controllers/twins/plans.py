@@ -124,6 +124,8 @@ PLANS = (
     Plan("flagger-ab-passing", End.PROMOTED, 3, _flagger(iterations=2, match=_STAFF)),
     Plan("flagger-ab-failing", End.ABORTED, 3, _flagger(FAILING, iterations=2, match=_STAFF)),
 )
+STRUCK_TO_ZERO = ("argo-manual-step", "argo-paused-by-person")
+"""The Rollouts without checks and rules of their own, from their first pause on."""
 TWINS = tuple(Twin(plan, kind, step) for plan in PLANS for kind in RESTRICTIONS for step in range(plan.steps))
 REMOVALS = tuple(
     Twin(plan, "rollback", 1)

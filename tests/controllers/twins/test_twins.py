@@ -9,7 +9,7 @@ import pytest
 
 from tests.controllers.twins import controllers
 from tests.controllers.twins.observation import LASTING_SECONDS, End, find_removal_faults, find_violations
-from tests.controllers.twins.plans import PLANS, REMOVALS, TWINS, Twin
+from tests.controllers.twins.plans import PLANS, REMOVALS, STRUCK_TO_ZERO, TWINS, Twin
 from tests.controllers.twins.stage import run_twins
 from tests.support.cluster.api import Cluster
 
@@ -63,7 +63,7 @@ def find_other_faults(twin, alone, seen):
         yield "it does not continue after the restriction"
     if alone.end is not End.ABORTED and seen.end is End.ABORTED and twin.restriction != "strike":
         yield "it is aborted without harm"
-    if is_flagger and twin.restriction == "strike":
+    if twin.restriction == "strike" and (is_flagger or (twin.plan.name in STRUCK_TO_ZERO and twin.step > 0)):
         for shares in filter(None, seen.lasting_shares(seen.restricted_at, seen.freed_at)):
             yield f"during the strike, the rules have {shares}"
 

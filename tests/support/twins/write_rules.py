@@ -55,8 +55,22 @@ def _check_rollout(before, after, owned):
         yield "ends the pause of a person"
     for reason in _pause_reasons(old) - _pause_reasons(new) - {_STEP_PAUSE}:
         yield f"removes the pause condition {reason}"
+    if after["spec"].get("minReadySeconds") != owned["spec"].get("minReadySeconds"):
+        yield from _check_ready_delay(after["spec"])
     if "canary" in owned["spec"]["strategy"]:
         yield from _check_steps(old, new, owned)
+
+
+def _check_ready_delay(spec):
+    """It takes the canary to 0%."""
+    strategy = spec["strategy"].get("canary", {})
+    if spec["minReadySeconds"] >= spec.get("progressDeadlineSeconds", 600):
+        yield "makes the Rollout invalid with minReadySeconds"
+    if "trafficRouting" not in strategy or strategy.get("dynamicStableScale"):
+        yield "sets minReadySeconds, although stable lacks the pods for all requests"
+    kinds = {kind for step in strategy.get("steps", ()) for kind in step}
+    if "analysis" in strategy or not kinds.isdisjoint({"analysis", "experiment", "setHeaderRoute", "setMirrorRoute"}):
+        yield "takes the requests that a check or a rule of the team needs"
 
 
 def _check_steps(old, new, owned):

@@ -10,6 +10,7 @@ from daemon.model.hold import Hold
 from daemon.model.revision import WeightRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT, exceeds, is_same_weight
+from daemon.traffic.controllers import argo_strike
 from daemon.traffic.controllers.kinds import controller_of
 from daemon.util.parsing import formats
 
@@ -68,6 +69,8 @@ def find_next_hold(facts: HoldFacts) -> NextHold:
         hold = _note_capacity(facts, hold)
     if cause is not None and cause is not hold.cause:
         hold = dataclasses.replace(hold, cause=cause, since=facts.now, evidence=verdict.evidence, ended_by="")
+    if hold.delays_pods and not argo_strike.can_go_on(canary, hold, facts.weight, facts.now):
+        hold = dataclasses.replace(hold, delays_pods=False)
     if hold.has_no_ready_pod != verdict.has_no_ready_pod:
         hold = dataclasses.replace(hold, evidence=verdict.evidence, has_no_ready_pod=verdict.has_no_ready_pod)
     return NextHold(_remember_stage(canary, hold) if canary.stage_driven else hold)
@@ -77,7 +80,8 @@ def _note_capacity(facts: HoldFacts, hold: Hold) -> Hold:
     """A strike decides once whether it moves requests, so that the weight does not follow each pod of stable."""
     keeps_weight = not capacity.can_strike(facts.canary, facts.stable, facts.weight, facts.weights)
     pods = facts.workload.ready_replicas if facts.workload is not None and not facts.canary.has_controller else 0
-    return dataclasses.replace(hold, keeps_weight=keeps_weight, pods=max(pods, hold.pods))
+    delays_pods = not keeps_weight and argo_strike.can_begin(facts.canary, facts.now)
+    return dataclasses.replace(hold, keeps_weight=keeps_weight, pods=max(pods, hold.pods), delays_pods=delays_pods)
 
 
 def _find_cause(facts: HoldFacts, old: Hold | None) -> Cause | None:

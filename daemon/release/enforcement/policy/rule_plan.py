@@ -10,6 +10,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 
 from daemon.model.canary import Canary
+from daemon.model.cause import Cause
 from daemon.model.limit import TrafficLimit
 from daemon.model.rollback import Rollback
 from daemon.model.route import OriginalValue, Route, RoutePatch, RouteRef
@@ -51,8 +52,10 @@ class RulePlan:
 
 def plan_rules(facts: RuleFacts) -> RulePlan:
     limit, stored = facts.limit, facts.stored or ()
-    # Argo Rollouts keeps its first weight during a strike. Opt-in rules then stay, because others reach the canary too.
-    is_closed = facts.is_closed_for_weight or (limit.closes_opt_in and (limit.weight == 0 or not facts.weight))
+    # In a strike, Argo Rollouts writes the weight itself. Opt-in rules stay for as long as others reach the canary too.
+    is_left_to_controller = facts.canary.progress is not None and limit.find(Cause.STRIKE) is not None
+    is_at_zero = not facts.weight or (limit.weight == 0 and not is_left_to_controller)
+    is_closed = facts.is_closed_for_weight or (limit.closes_opt_in and is_at_zero)
     highest = limit.weight if limit.weight is not None and not facts.canary.has_controller else FULL_PERCENT
     may_rise = facts.may_reach_canary and not holds_weight(limit)
     # The next write would hide that the owner has applied a closed rule, so its copy goes first.
