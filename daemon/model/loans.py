@@ -2,10 +2,10 @@
 
 Such a change is a *loan*. The same write adds its *mark*, an annotation with the original value.
 
-- A loan is in force while the object has its own mark, and the field has Pullback's value.
+- A loan is active while the object has its own mark, and the field has Pullback's value.
 - A mark names its object. One that was copied from another object counts for nothing.
-- A manifest with both the mark and the value is a copy of the live object, so the loan stays in force.
-- Pullback gives back only a loan that is in force. A value that the team has set since then stays.
+- A manifest with both the mark and the value is a copy of the live object, so the loan stays active.
+- Pullback gives back only an active loan. A value that the team has set since then stays.
 - Afterwards, the field belongs to the same field managers as before.
 
 To borrow another field, add it to ``LOANS``. The uninstall and ``unprotect`` then give it back.

@@ -1,7 +1,7 @@
 """Pullback's own suspension of a Flagger ``Canary``. The annotation ``pullback.dev/suspension`` stores it as JSON.
 
 The annotation says why Pullback has borrowed a switch, and outlasts that loan until the end of the release.
-If it names a switch whose loan is not in force, another client has undone the suspension.
+If it names a switch whose loan is not active, another client has undone the suspension.
 """
 
 import dataclasses
