@@ -3,7 +3,7 @@
 import asyncio
 import datetime
 
-from daemon.app.dependencies import SystemClock
+from daemon.util.concurrency.clocks import ClusterClock
 from tests.support.builders import objects as builders
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.daemon_runner import running
@@ -20,7 +20,7 @@ async def test_the_last_rollback_of_a_deleted_canary_expires(cluster, setup, tmp
             await setup.delete(collection, "cart-pr-1234")
 
         next_year = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=365)
-        monkeypatch.setattr(SystemClock, "now", lambda _: next_year)
+        monkeypatch.setattr(ClusterClock, "now", lambda _: next_year)
         await asyncio.sleep(5)
 
         assert [record["metadata"]["name"] for record in await setup.records()] == []
