@@ -168,5 +168,7 @@ def _report(result: Removal, unknown: list[str]) -> int:
             "exists, run `pullback unprotect --all`"
         )
     else:
-        terminal.print_text("Each canary can be released without Pullback")
+        # The Job may not delete a Role or an alert rule.
+        rest = "Run `pullback unprotect --all` to remove what `protect` has added with your permissions"
+        terminal.print_text(f"Each canary can be released without Pullback. {rest}")
     return 0
