@@ -31,12 +31,14 @@ async def test_a_failed_read_does_not_prove_that_counted_requests_have_stopped(c
             await daemon.alert(builders.webhook(builders.alert(setup.namespace)))
             await setup.record("Escalated")
 
-            canary.status, reads = 503, canary.reads
-
-            async def has_failed_often():
+            async def is_read_often():
                 return canary.reads > reads + 10
 
-            await eventually(has_failed_often)
+            # On a busy machine, the deadline passes before the daemon has counted a request.
+            reads = canary.reads
+            await eventually(is_read_often)
+            canary.status, reads = 503, canary.reads
+            await eventually(is_read_often)
             assert "provedAt" not in (await setup.record("Escalated"))["status"]
 
             canary.rate, canary.status = 0, 200
