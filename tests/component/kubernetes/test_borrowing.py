@@ -33,6 +33,7 @@ ORIGINALS = {
     loans.SKIP_ANALYSIS: False,
     loans.RESUME: True,
     loans.PAUSE: False,
+    loans.READY_DELAY: 10,
     loans.ROLLBACK_WINDOW: {"revisions": 3},
     loans.PAUSED_REPLICAS: "4",
     loans.FLUX_SUSPEND: False,
