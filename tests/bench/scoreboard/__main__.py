@@ -36,11 +36,9 @@ def _describe(kind, results):
 def _print_table(results, by):
     groups = collections.defaultdict(list)
     for case, result in results.items():
-        controller = "Flagger" if case.can_cut else "Argo Rollouts"
+        strike = "strike at 0%" if case.can_cut else "strike at the first step"
         parts = {"event": case.event, "service": case.service, "release": f"{case.service} {case.event} {case.seed}"}
-        groups[case.kind, parts.get(by), "" if case.kind == "healthy" and by != "release" else controller].append(
-            result
-        )
+        groups[case.kind, parts.get(by), "" if case.kind == "healthy" and by != "release" else strike].append(result)
     print("| Releases | Number | Result |\n| --- | --- | --- |")
     for title, group in groups.items():
         evidence = f": {group[0].text}" if by == "release" and group[0].text else ""
