@@ -193,6 +193,12 @@ class ArgoWithShrinkingStable(Argo):
 class ArgoWithoutRouter(Argo):
     """One Service selects both versions."""
 
+    def __init__(self, api, name, scenario, **options):
+        super().__init__(api, name, scenario, **options)
+        if scenario.starts_slowly:
+            # For a smaller weight, Argo Rollouts would add the canary's pod, and stable would keep all of its own.
+            self.steps = (100 // scenario.pods,) * len(STEPS)
+
     def objects(self):
         route = self.router.direct_route(self.name, self.name)
         return [manifests.service(self.name, self.name), route, super().objects()[-1]]

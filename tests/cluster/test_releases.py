@@ -125,7 +125,7 @@ def test_an_outage_ends_although_clients_repeat_their_requests(outcome):
         Scenario("closed", "replicas", 3, starts_slowly=True),
         Scenario("crash", "replicas", 3, starts_slowly=True),
         Scenario("deadlock", "replicas", 3, has_slow_probes=True, starts_slowly=True),
-        Scenario("errors", "replicas", 3, runtime="limited"),
+        Scenario("errors", "replicas", 3, runtime="limited", starts_slowly=True),
         Scenario("undisturbed", "replicas", 3, starts_slowly=True),
     ]
 )
