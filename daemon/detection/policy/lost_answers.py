@@ -32,7 +32,7 @@ class Shortfall:
 
     def add(self, canary: Sequence[PodInterval], stable: Sequence[PodInterval], seconds: float) -> Shortfall:
         if not (canary and stable):
-            return dataclasses.replace(self, unread_seconds=self.unread_seconds + seconds)
+            return self.wait(seconds)
         of_canary = add_up(pod.counters for pod in canary)
         of_stable = add_up(pod.counters for pod in stable)
         usual_seconds = of_stable.duration / (of_stable.requests or math.inf)
@@ -40,6 +40,10 @@ class Shortfall:
         good = kept * self.good + _count_good(of_canary, usual_seconds)
         expected = kept * self.expected + _count_good(of_stable, usual_seconds) * len(canary) / len(stable)
         return Shortfall(good, expected, 0.0) if good < MOST * expected else Shortfall(unread_seconds=0.0)
+
+    def wait(self, seconds: float) -> Shortfall:
+        """For a time in which the pods of one version were not read."""
+        return dataclasses.replace(self, unread_seconds=self.unread_seconds + seconds)
 
     @property
     def share(self) -> float:

@@ -303,6 +303,10 @@ def add(state: ReleaseState, sample: Sample, limits: DetectionLimits, at: dateti
         )
         shortfall = state.shortfall.add(interval.canary, interval.stable, interval.seconds)
         state = dataclasses.replace(state, requests=requests, shortfall=shortfall)
+    elif sample.readings:
+        # A gateway that counts both versions together goes on while a canary that hangs gives no interval.
+        seconds = max(reading.seconds for reading in sample.readings)
+        state = dataclasses.replace(state, shortfall=state.shortfall.wait(seconds))
     for reading in sample.readings:
         state = _add_reading(state, reading, limits, at)
         state = state.see(lost_sight.expect_requests(state.memory, reading, state.share, at))

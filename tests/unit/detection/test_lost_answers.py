@@ -6,9 +6,11 @@ import random
 
 import pytest
 
+from daemon.detection.policy import release
 from daemon.detection.policy.lost_answers import Shortfall, find_lost_share
-from daemon.model.measurements import PodInterval
-from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory, StoredBaseline
+from daemon.detection.policy.service import Reading
+from daemon.model.measurements import DetectionLimits, PodInterval, RequestCounters
+from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory, Source, StoredBaseline
 from tests.support.builders import samples
 from tests.support.traffic.small_service import count_at_pod
 
@@ -66,3 +68,10 @@ def test_a_gateway_that_counts_both_versions_tells_only_if_the_canary_is_blamed_
     memory = ReleaseMemory(weight=50, baselines=(StoredBaseline(rate=25),), outage=outage)
 
     assert find_lost_share(Shortfall(unread_seconds=unread_seconds), memory) == pytest.approx(share)
+
+
+def test_the_pods_count_as_unread_while_only_a_gateway_is_read():
+    state = release.ReleaseState(shortfall=measure((10, 8, well)))
+    sample = release.Sample(readings=[Reading(Source.GATEWAYS, 5.0, RequestCounters(125))])
+
+    assert release.add(state, sample, DetectionLimits(), samples.after(15)).shortfall.unread_seconds == 5
