@@ -1,5 +1,6 @@
 """Each command of the pages about benchmarks runs to its end, in its smallest size. No figure is judged."""
 
+import asyncio
 import os
 import re
 import shlex
@@ -81,11 +82,11 @@ def find_pattern(command):
     return next((pattern for pattern in SMALLEST if re.match(pattern, command)), None)
 
 
-def list_runs():
-    """The longest command of each pattern, because it has the most options."""
+def list_runs(*, has_timeouts):
+    """The longest command of each pattern, because it has the most options. `tests.bench` uses the real clock."""
     commands = {find_pattern(command): command for command in sorted(read_commands(), key=len)}
     for pattern, smallest in SMALLEST.items():
-        if pattern in commands:
+        if pattern in commands and (commands[pattern].split()[0] == "tests.bench") is has_timeouts:
             marks = pytest.mark.real if smallest.needs_programs else pytest.mark.slow
             yield pytest.param(commands[pattern], smallest, id=commands[pattern], marks=marks)
 
@@ -96,8 +97,18 @@ def test_each_command_has_a_smallest_size():
     assert set(patterns.values()) == set(SMALLEST)
 
 
-@pytest.mark.parametrize(("command", "smallest"), list(list_runs()))
+@pytest.mark.parametrize(("command", "smallest"), list(list_runs(has_timeouts=False)))
 def test_a_command_runs_to_its_end(command, smallest):
+    assert_runs_to_its_end(command, smallest)
+
+
+@pytest.mark.parametrize(("command", "smallest"), list(list_runs(has_timeouts=True)))
+async def test_a_command_with_timeouts_runs_to_its_end(command, smallest):
+    """The Makefile runs an `async def` test with the normal priority, so that it does not stand still."""
+    await asyncio.to_thread(assert_runs_to_its_end, command, smallest)
+
+
+def assert_runs_to_its_end(command, smallest):
     """A simulation of this size can have a wrong outcome, and then exits with 1. No cluster is named."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith("CLUSTER_")}
     ended = subprocess.run(
