@@ -62,12 +62,21 @@ class EndedProtectionTask(Task):
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
+        if canary is None:
+            self._forget(ref)
         if canary is None or canary.is_drill or canary.deleting:
             return False
         known = self._namespaces.get(ref.namespace)
         if known is None or _now() >= known.reread_at or ref in self._messages:
             return True
         return self._plan(canary) != known.entries.get(ref.name)
+
+    def _forget(self, ref: CanaryRef) -> None:
+        """Only in memory, because namespaces come and go. The next canary there reads the entries again."""
+        self._messages.pop(ref, None)
+        others = (one for one in self._store.canaries() if one.ref.namespace == ref.namespace)
+        if ref.namespace in self._namespaces and not any(others):
+            del self._namespaces[ref.namespace]
 
     def _plan(self, canary: Canary) -> str | None:
         """The entry that the canary must have."""
@@ -79,6 +88,8 @@ class EndedProtectionTask(Task):
         return ended_protection.is_kept(canary, settings_act=self._settings_act(canary))
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
+        if not self.concerns(ref):
+            return None
         known = self._namespaces.setdefault(ref.namespace, _Namespace())
         async with known.lock:
             if _now() >= known.reread_at:
@@ -92,7 +103,7 @@ class EndedProtectionTask(Task):
             return _SETTLE_SECONDS
         # The first write creates the ConfigMap, so the canaries of a namespace take turns.
         async with known.lock:
-            await self._write(ref.namespace, {ref.name: self._plan(canary)}, leadership)
+            await self._write(ref.namespace, known, {ref.name: self._plan(canary)}, leadership)
         self._messages.pop(ref, None)
         return None
 
@@ -119,10 +130,11 @@ class EndedProtectionTask(Task):
         deleted = absent & known.absent
         known.absent = absent
         if deleted:
-            await self._write(namespace, dict.fromkeys(deleted), leadership)
+            await self._write(namespace, known, dict.fromkeys(deleted), leadership)
 
-    async def _write(self, namespace: str, entries: Mapping[str, str | None], leadership: Leadership) -> None:
-        known = self._namespaces[namespace]
+    async def _write(
+        self, namespace: str, known: _Namespace, entries: Mapping[str, str | None], leadership: Leadership
+    ) -> None:
         leadership.check()
         await self._memory.write(namespace, entries)
         known.entries = {name: entry for name, entry in (known.entries | dict(entries)).items() if entry is not None}
