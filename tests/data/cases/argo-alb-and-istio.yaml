@@ -1,4 +1,4 @@
-# Right result: no proof of 0% while the ALB action still gives the running canary 25%.
+# Right result: both routers give the canary 0%, and that is proved.
 # The status of the Rollout is from the recording rollback-argo-two-routers, without its conditions.
 objects:
 - apiVersion: argoproj.io/v1alpha1
@@ -91,5 +91,6 @@ expect:
 - object: VirtualService/cart
   path: spec.http.0.route.1.weight
   in: [0, null]
-- not: {rollback: Proved}
-wait: 1
+- rollback: Proved
+- command: [status, cart, -n, shop]
+  matches: 100% stable

@@ -1,4 +1,4 @@
-# Right result: status shows 25% (status.canary.weights), not 0%.
+# Right result: status shows the 0% of the ALB action, although status.canary.weights still has 25%.
 # The status of the Rollout is from the recording rollback-argo-smi, without its conditions.
 objects:
 - apiVersion: argoproj.io/v1alpha1
@@ -76,4 +76,4 @@ expect:
   path: status.abort
   in: [true]
 - command: [status, cart, -n, shop]
-  matches: at 25%
+  matches: at 0%, kept at 0%
