@@ -111,7 +111,13 @@ async def test_a_new_replica_knows_of_requests_that_had_no_recorded_weight(clust
     await setup.delete(ROUTES, f"{name}-opt-in")
 
     async with running(cluster, tmp_path) as daemon:
-        await eventually(lambda: has_entry("no route leads to the canary any more"))
+
+        async def has_read_the_end():
+            """Until its cache has that entry, the daemon assumes that the requests end now."""
+            _, text = await daemon.get(f"/api/v1/canaries/{setup.namespace}/{name}")
+            return "no route leads to the canary any more" in text
+
+        await eventually(has_read_the_end)
         _, answer = await daemon.alert(builders.webhook(earlier if is_earlier else build_alert()))
 
     assert answer["alerts"][0]["reason"] == ("alert-fires" if is_earlier else "no-active-canary")
