@@ -101,9 +101,9 @@ WEBHOOKS = Loan("webhooks", _CANARY, (*_ANALYSIS, "webhooks"), list)
 PAUSE = Loan("pause", _ROLLOUT, ("spec", "paused"), bool, value=True, is_switch=True)
 """Holds a Rollout that cannot wait in a pause step."""
 READY_DELAY = Loan("ready-delay", _ROLLOUT, ("spec", "minReadySeconds"), int)
-"""Keeps a Rollout at 0% in a strike or a freeze."""
+"""Keeps a Rollout at 0% in a strike or a freeze, and stable its pods while a Service is pinned."""
 ROLLOUT_DEADLINE = Loan("progress-deadline", _ROLLOUT, ("spec", "progressDeadlineSeconds"), int, value=10**9)
-"""Lets that delay last as long as a freeze."""
+"""Lets that delay last as long as a freeze or a pin."""
 STABLE_SERVICE = Loan("stable-service", _ROLLOUT, ("spec", "strategy", "canary", "stableService"), str)
 """Without a router, this takes the users from canary pods that do not answer."""
 ROLLBACK_WINDOW = Loan("rollback-window", _ROLLOUT, ("spec", "rollbackWindow"), dict)

@@ -12,13 +12,19 @@ from tests.histories.no_router import RolloutWithoutRouter
 from tests.support.cluster.scripted_verdicts import HEALTHY, STRUCK, STUCK
 from tests.support.simulation import network as simulation
 
-PIN_HISTORIES = 10
+PIN_HISTORIES = 14
 _SERVICES, _HASH = "services", "rollouts-pod-template-hash"
 _AT_ONCE_SECONDS = 5
 
 
 def read_stable_service(rollout):
     return rollout["spec"]["strategy"]["canary"].get("stableService")
+
+
+def keeps_stable_pods(rollout):
+    """Whether Argo Rollouts would count no canary pod as available for a year, whoever promotes the release."""
+    spec = rollout["spec"]
+    return 365 * 86400 <= spec.get("minReadySeconds", 0) < spec.get("progressDeadlineSeconds", 600)
 
 
 class RolloutWithServices(RolloutWithoutRouter):
@@ -67,6 +73,10 @@ class PinObserver:
         if change.stored.value["status"].get("abort") and not self.may_roll_back:
             self.report(16, "Pullback has aborted a version that only did not answer for a time")
         before, after = (read_stable_service(stored.value) for stored in (change.previous, change.stored))
+        if after == NAME and not keeps_stable_pods(change.stored.value):
+            is_own_doing = before != NAME or keeps_stable_pods(change.previous.value)
+            if is_own_doing:
+                self.report(20, "without Pullback, a promotion would remove the only pods that have users")
         if before == after:
             return
         if before is not None and before == self.teams_service:
@@ -85,8 +95,11 @@ class PinHistory:
         self.application = RolloutWithServices(run, namespace)
         self.observer = PinObserver(run)
         ends = self._answer, self._harm_users, self._fix, self._roll_back, self._name_own_service
+        ends += self._restore_deadline, self._promote_fully
         self._end = ends[number % len(ends)]
         self._is_late = number >= len(ends)
+        self._deadline = None
+        """That of the team."""
 
     def __str__(self):
         return f"{self.application.namespace} (pin, {self._end.__name__[1:]}{', late' * self._is_late})"
@@ -139,15 +152,34 @@ class PinHistory:
         await asyncio.sleep(20)
         await self._answer()
 
+    async def _restore_deadline(self):
+        """As the self-heal of Argo CD does, if Git states the field."""
+        if read_stable_service(self.application.read()):
+            self._deadline = 300
+            self.application.patch({"spec": {"progressDeadlineSeconds": self._deadline}}, manager="argocd")
+            await self._expect_no_further_pin("the pin ends with its guard")
+        await self._answer()
+
+    async def _promote_fully(self):
+        self.application.patch({"status": {"promoteFull": True}}, manager="kubectl")
+        await self._expect_no_further_pin("the promotion of a person is not delayed")
+        await self._answer()
+
+    async def _expect_no_further_pin(self, what):
+        await self._expect(20, self._is_given_back, what)
+        if await self._run.poll(lambda: self._is_late and not self._is_given_back(), 30, every=0.1):
+            self.observer.report(20, "Pullback has pinned the Service a second time in one silence")
+
     def _end_silence(self, verdict):
         self.observer.needless_since = self._run.loop.time()
         self._run.verdicts.set(self.application.namespace, verdict)
 
     def _is_given_back(self):
         rollout = self.application.read()
-        has_mark = any("stable-service" in name for name in rollout["metadata"].get("annotations", {}))
+        has_mark = any(name.startswith("borrowed.") for name in rollout["metadata"].get("annotations", {}))
+        timing = rollout["spec"].get("minReadySeconds"), rollout["spec"].get("progressDeadlineSeconds")
         is_restored = read_stable_service(rollout) == self.observer.teams_service and self.application.has_users()
-        return is_restored and not has_mark
+        return is_restored and timing == (None, self._deadline) and not has_mark
 
     async def _expect(self, invariant, condition, what):
         await self._run.poll(lambda: self._run.calm.is_set() or condition(), within=3600)

@@ -20,4 +20,4 @@ def test_no_history_breaks_an_invariant(seed):
     assert result.returncode == 0, (
         f"{result.stdout}{result.stderr}to repeat it: make simulate SEEDS={seed} ARGS=--trace"
     )
-    assert result.stdout.startswith("155 histories in 1 runs")
+    assert result.stdout.startswith("159 histories in 1 runs")

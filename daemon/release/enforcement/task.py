@@ -87,7 +87,7 @@ class LimitTask(Task):
         if canary is None or not self.concerns(ref):
             return None
         plan = self._plan(canary)
-        if plan.enforcement.lifts_deadline:
+        if plan.enforcement.delays_first:
             leadership.check()
             await self._delay_pods(canary, plan.enforcement)
         rules = self._rules.plan(canary, plan.limit)
@@ -213,7 +213,7 @@ class LimitTask(Task):
                         await self._store.put_answer(self._canaries.restrain(canary, plan.enforcement))
                     raise
                 self._record_hold(canary, latest)
-            rest = plan.enforcement.without_lifted_deadline()  # ``_delay_pods`` has tried that
+            rest = plan.enforcement.without_first_delay()  # ``_delay_pods`` has tried that
             if rest.changes_controller and (latest.run, latest.progress) == (canary.run, canary.progress):
                 await self._store.put_answer(self._canaries.restrain(latest, rest))
 

@@ -81,8 +81,11 @@ def find_next_hold(facts: HoldFacts) -> NextHold:
 
 
 def _follow_stuck_pods(facts: HoldFacts, hold: Hold, cause: Cause | None) -> Hold:
+    """One silence gets one pin, so that Pullback takes no turns with a client that undoes it."""
     if cause is not Cause.STRIKE or not facts.verdict.has_stuck_pods:
         return dataclasses.replace(hold, has_stuck_pods=False, pinned_service="")
+    if hold.has_stuck_pods and not hold.pinned_service:
+        return hold
     service = argo_pin.find_service(facts.canary, facts.workload, facts.services)
     return dataclasses.replace(hold, has_stuck_pods=True, pinned_service=service)
 

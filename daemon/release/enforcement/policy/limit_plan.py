@@ -43,8 +43,10 @@ def plan_limit(
     """``limit`` includes the next ``hold``. A rollback writes the routes and stops the controller itself."""
     changes = write_hold(canary, hold)
     if limit.find(Cause.ROLLBACK) is not None:
-        ready_delay = 0 if argo_strike.has_outlived_strike(canary) else None
-        left = Enforcement(ready_delay=ready_delay, pinned_service=argo_pin.plan_pin(hold.apply_to(canary)))
+        left = Enforcement()
+        if argo_strike.has_outlived_strike(canary):
+            left = Enforcement(ready_delay=0, lifts_deadline=False)  # the deadline has only made room for the delay
+        left = argo_pin.add_to(left, hold.apply_to(canary))
         if not has_outlived_attempt(canary):
             return LimitPlan(limit, dataclasses.replace(left, held_at=canary.held_at), changes)
         return LimitPlan(limit, left, {**changes, annotations.HELD_AT: None})
