@@ -41,6 +41,8 @@ class Followed:
     """The detection acts on the canary, or a check waits for its measurement."""
     is_watched: bool = False
     """The detection acts on the canary, and it has traffic, is held or is probed. Its pods' states must be fresh."""
+    step_seconds: float = math.inf
+    """After this time at its present weight, a Rollout goes on without asking."""
     reported: CanaryVerdict | None = None
     reported_at: float = -math.inf
     sampled_at: float = -math.inf
@@ -95,7 +97,7 @@ class Followed:
         """Adds to the verdict whether its samples are recent."""
         step, sources = self.sampler.steps.present, self.list_progress(interval)
         self.freshness = self.freshness.follow(
-            step, sources, now, acts=acts, has_signs=self.state.requests.is_suspicious
+            step, sources, now, acts=acts, has_signs=self.state.requests.is_suspicious, step_seconds=self.step_seconds
         )
         self.state = dataclasses.replace(self.state, verdict=self.freshness.apply(self.state.verdict, acts=acts))
 
@@ -108,6 +110,7 @@ class Followed:
             has_signs=self.state.requests.is_suspicious or bool(self.state.signs),
             is_by_gateway=self.is_by_gateway,
             unread_since=self.sampler.find_unread_step() if self.is_watched and self.is_by_gateway else -math.inf,
+            step_seconds=self.step_seconds,
         )
 
     def _find_role(self, *, is_beside_release: bool) -> Role:

@@ -8,6 +8,7 @@ bake. Another replica measures only those for which a check of kind ``requests``
 import asyncio
 import contextlib
 import dataclasses
+import math
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
 from typing import Any
 
@@ -348,6 +349,9 @@ class RequestMonitor:
             self._ended = {ref: old for ref, old in ended if now - old.sampled_at < _ENDED_SECONDS}
             for ref in self._measured.keys() - wanted.keys():
                 await self._forget(ref)
+            for ref, measured in self._measured.items():
+                if measured.is_analysed and measured.freshness.is_outdated(now):
+                    self._visits.note_change(ref)  # its pause can end before its turn
             async for canary in iterate_in_slices(self._visits.choose(wanted)):
                 # After an error, it keeps its state and its verdict.
                 with self._contain_errors(canary.ref):
@@ -453,6 +457,7 @@ class RequestMonitor:
     def _observe_traffic(self, canary: Canary, measured: Followed) -> None:
         now = asyncio.get_running_loop().time()
         measured.sampler.follow_weight(self._snapshots.weight(canary))
+        measured.step_seconds = canary.progress.seconds_at_weight if canary.progress else math.inf
         has_traffic = measured.weight != 0 or not all(
             status.at_zero for status in self._snapshots.route_statuses(canary)
         )

@@ -19,7 +19,7 @@ class Controller:
     def __init__(self, api, name, scenario):
         self.api, self.name, self.scenario = api, name, scenario
         self.router = api.router
-        self.steps, self.step_seconds = STEPS, STEP_SECONDS * scenario.stretch
+        self.steps, self.step_seconds = STEPS, scenario.step_seconds
         if scenario.has_ordinary_pace:
             self.steps, self.step_seconds = ORDINARY_STEPS, ORDINARY_STEP_SECONDS
         self.workload = name + self.workload_suffix

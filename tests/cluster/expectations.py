@@ -144,7 +144,8 @@ def undisturbed(outcome):
     yield from ships(outcome)
     if outcome.failures:
         yield "no failed request"
-    if outcome.promoted and outcome.answers[-1].sent - outcome.of_canary[0].sent > (len(STEPS) + 1) * STEP_SECONDS:
+    longest = len(STEPS) * min(STEP_SECONDS, outcome.scenario.step_seconds) + STEP_SECONDS
+    if outcome.promoted and outcome.answers[-1].sent - outcome.of_canary[0].sent > longest:
         yield "no added wait"
 
 

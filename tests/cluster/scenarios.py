@@ -29,6 +29,7 @@ STABLE, NEW = "v1", "v2"
 STEPS, STEP_SECONDS = (20, 30, 50), 30
 # The pace of most teams: the default interval of Flagger, a small first weight, and pods that start slowly.
 ORDINARY_STEPS, ORDINARY_STEP_SECONDS, ORDINARY_START_SECONDS = (5, 25, 50), 60, 70
+SHORT_STEP_SECONDS = 10
 SLOW_START_SECONDS = 30
 REQUESTS_PER_SECOND = 25
 REQUESTS_BEFORE_FAULT = 40
@@ -59,6 +60,7 @@ class Scenario:
     backend: str = ""
     """NAME@GATEWAY of another service, which this one calls for each request."""
     has_ordinary_pace: bool = False
+    has_short_steps: bool = False
     has_replicas: bool = False
     """The manifest has `replicas`, so its pods start before Flagger notices them."""
     starts_slowly: bool = False
@@ -76,6 +78,7 @@ class Scenario:
             "slowprobes": self.has_slow_probes,
             "sudden": self.is_sudden,
             "ordinary": self.has_ordinary_pace,
+            "shortsteps": self.has_short_steps,
             "early": self.has_replicas,
             "slowstart": self.starts_slowly,
             "throttled": self.is_throttled,
@@ -123,6 +126,10 @@ class Scenario:
     @property
     def stretch(self):
         return QUIET_STRETCH if self.is_quiet else 1
+
+    @property
+    def step_seconds(self):
+        return SHORT_STEP_SECONDS if self.has_short_steps else STEP_SECONDS * self.stretch
 
     @property
     def seconds(self):

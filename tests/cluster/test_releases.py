@@ -35,6 +35,7 @@ def test_a_fault_stops_the_release(outcome):
         Scenario("errors", "argo", runtime="node"),
         Scenario("errors", "none", runtime="no-metrics"),
         Scenario("hang", "argo"),
+        Scenario("checkout", "argo", has_short_steps=True),
         Scenario("wrong-port", "argo"),
         Scenario("wrong-port", "argo", is_sudden=True),
         Scenario("wrong-port", "flagger"),
@@ -94,6 +95,8 @@ def test_a_harmless_difference_ships(outcome):
         Scenario("undisturbed", "argo", runtime="gunicorn"),
         Scenario("undisturbed", "none", runtime="node"),
         Scenario("slow-start", "replicas", 2),
+        *(Scenario("undisturbed", "argo", 1, runtime, has_short_steps=True) for runtime in ("single", "no-metrics")),
+        Scenario("undisturbed", "replicas", 3, has_short_steps=True),
     ]
 )
 def test_a_healthy_release_is_promoted(outcome):

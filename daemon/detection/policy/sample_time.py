@@ -4,6 +4,7 @@ Overload makes samples rare and long. Three rules keep the verdict right:
 
 * A sample is judged by the lowest weight of the time that it covers. Otherwise, the canary would seem to lack requests.
 * A gate opens only when a sample lies mostly in the present step. Beside gateways, the pods must have been read in it.
+  A Rollout asks no gate, so that sample is due before its pause ends.
 * A canary without a recent sample is not healthy. Its release waits for a bounded time, and then people are told.
 """
 
@@ -22,6 +23,10 @@ _LONG_PATIENCE_SECONDS = 180.0
 """The same for a source that no gate waits for."""
 _STEP_PATIENCE_SECONDS = 30.0
 """The detection is also behind if a source has no sample of a step after this time."""
+_HOLD_SECONDS = 8.0
+"""A busy daemon needs so long to hold a Rollout. A short step gives it only its second half."""
+_LEAST_PATIENCE_SECONDS = 3.0
+"""An idle daemon needs so long for its first sample of a step."""
 _MISSED_READS = 3
 """A source that is read rarely for its own sake is late only after so many of its pauses."""
 _LONGEST_WAIT_SECONDS = 120.0
@@ -111,10 +116,13 @@ class SourceProgress(NamedTuple):
         patience = _PATIENCE_SECONDS if acts and self.decides else _LONG_PATIENCE_SECONDS
         return self.age(now) > max(patience, _MISSED_READS * self.pause)
 
-    def misses(self, step: Step, now: float) -> bool:
-        """Whether a sample that covers this step is overdue."""
-        waited = now - max(step.since, self.since)
-        return not self.covers(step) and waited > max(_STEP_PATIENCE_SECONDS, _MISSED_READS * self.pause)
+    def find_deadline(self, step: Step, step_seconds: float) -> float:
+        """When a sample must cover this step. In a pause of 20 seconds, that is after 12 seconds."""
+        if self.covers(step):
+            return math.inf
+        usual = max(_STEP_PATIENCE_SECONDS, _MISSED_READS * self.pause)
+        before_end = max(step_seconds - _HOLD_SECONDS, step_seconds / 2, _LEAST_PATIENCE_SECONDS)
+        return max(step.since, self.since) + min(usual, before_end)
 
     def covers(self, step: Step) -> bool:
         """Whether the last sample says enough about this step."""
@@ -139,14 +147,30 @@ class Freshness(NamedTuple):
     waited: float = 0.0
     """The seconds for which the detection has been behind in this step, or without a break."""
     at: float = 0.0
+    deadline: float = math.inf
+    """Without a sample of ``step``, the detection is behind from this time on."""
+
+    def is_outdated(self, now: float) -> bool:
+        return now > self.deadline and not self.is_behind
 
     def follow(
-        self, step: Step, sources: tuple[SourceProgress, ...], now: float, *, acts: bool, has_signs: bool = False
+        self,
+        step: Step,
+        sources: tuple[SourceProgress, ...],
+        now: float,
+        *,
+        acts: bool,
+        has_signs: bool = False,
+        step_seconds: float = math.inf,
     ) -> Freshness:
-        """``sources`` is empty while the canary has no traffic. ``has_signs``: evidence of a fault is rising."""
+        """``sources`` is empty while the canary has no traffic. ``has_signs``: evidence of a fault is rising.
+
+        ``step_seconds``: after this time, the controller leaves the step without asking.
+        """
         # One sample never proves harm, however long it is. The release must not advance before the next one.
         is_behind = any(source.is_late(now, acts=acts) or (has_signs and source.is_coarse) for source in sources)
-        is_behind |= acts and any(source.misses(step, now) for source in sources)
+        deadline = min((source.find_deadline(step, step_seconds) for source in sources if acts), default=math.inf)
+        is_behind |= now > deadline
         weight = step.weight or 0.0
         if all(source.covers(step) for source in sources):
             sampled_weight = weight
@@ -156,7 +180,7 @@ class Freshness(NamedTuple):
         waited = self.waited + (now - self.at if self.is_behind else 0.0)
         if step != self.step and not is_behind:
             waited = 0.0
-        return Freshness(step, sampled_weight, is_behind, waited, now)
+        return Freshness(step, sampled_weight, is_behind, waited, now, deadline)
 
     def apply(self, verdict: CanaryVerdict, *, acts: bool) -> CanaryVerdict:
         """Evidence of harm stands, however old it is. A fix never waits (invariant 15)."""

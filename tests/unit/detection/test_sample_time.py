@@ -1,6 +1,8 @@
 """From the time of a sample to the weight that judges it, to the gates and to the hold."""
 
 import dataclasses
+import datetime
+import math
 
 import pytest
 
@@ -10,6 +12,7 @@ from daemon.model.cause import Cause
 from daemon.model.gate import CheckState, GateProfile
 from daemon.model.release_memory import ReleaseMemory
 from daemon.model.revision import DETECTION_GATE, CheckRecord
+from daemon.model.rollout_steps import RolloutProgress, RolloutStep
 from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.release.enforcement.policy.holds import HoldFacts, find_next_hold
 from daemon.release.gates.policy import gate_rules
@@ -29,6 +32,27 @@ def judge(last, now, verdict=HEALTHY, *, pause=1, acts=True, has_signs=False):
 @pytest.mark.parametrize(("began", "weight"), [(5, None), (15, 20), (35, 20), (39.5, 50), (45, 50)])
 def test_a_sample_has_the_lowest_weight_of_its_time(began, weight):
     assert Steps().follow(None, 0).follow(20, 10).follow(50, 40).follow(50, 44).find_weight(began) == weight
+
+
+def pause(weight, seconds=None):
+    return RolloutStep(weight, is_pause=True, duration=seconds and datetime.timedelta(seconds=seconds))
+
+
+def test_the_time_at_a_weight_is_that_of_all_its_pauses():
+    stages = (
+        (RolloutStep(10), pause(10, 5), pause(10, 7)),
+        (RolloutStep(20),),
+        (RolloutStep(30), pause(30, 5), pause(30)),
+        (RolloutStep(50), pause(50, 20)),
+    )
+    steps = tuple(step for stage in stages for step in stage)
+    found = [RolloutProgress(steps, index).seconds_at_weight for index in range(len(steps))]
+    assert found == [12] * 3 + [math.inf] * 4 + [20] * 2
+
+
+@pytest.mark.parametrize(("seconds", "after"), [(2, 3), (10, 5), (20, 12), (60, 30), (math.inf, 30)])
+def test_a_sample_is_due_before_the_pause_ends(seconds, after):
+    assert SourceProgress(0, Span(90, 95), pause=1).find_deadline(Step(100, 30), seconds) == 100 + after
 
 
 @pytest.mark.parametrize("rule", [gate_rules.hold_only, gate_rules.traffic_increase])
