@@ -6,9 +6,14 @@ import re
 
 import pytest
 
+from daemon.detection.policy import release
 from daemon.detection.policy.pods.baseline import Baseline, Course
+from daemon.detection.policy.release import Sample, Situation, Stage
 from daemon.detection.policy.requests.harm_run import Level
-from daemon.model.measurements import DetectionLimits, Harm
+from daemon.detection.policy.service import Reading
+from daemon.model.measurements import DetectionLimits, EndpointCounters, Harm, RequestCounters, add_up
+from daemon.model.release_memory import Source
+from tests.support.traffic.controller import to_time
 from tests.support.traffic.release_simulation import poisson
 from tests.support.traffic.small_service import count_at_pod
 
@@ -96,6 +101,27 @@ def test_a_rare_endpoint_that_dies_is_found(status, outcome, seed):
 
 def test_a_quiet_service_is_compared_with_the_earlier_life_of_stable():
     assert "requests to /checkout failed" in bake(at_checkout(status=500), rate=3, lifetime=3000, seconds=600)[1]
+
+
+def find_signs_after_young_stable(checkout_fails_at):
+    """Stable is 12 seconds old at the first canary pod. Its successor has all requests from second 130."""
+    state, lifetime, limits = release.resume("v2", Stage.ANALYSIS, 0.0, None, None, None), [], DetectionLimits()
+    for now in range(4, 240, 4):
+        at, failed = to_time(now), int(now >= checkout_fails_at)
+        endpoints = EndpointCounters("/", 99, 0), EndpointCounters("/checkout", 1, failed)
+        lifetime.append(served := RequestCounters(100, failed, endpoints=endpoints))
+        reading = Reading(Source.PODS, 4, served, lifetime=(add_up(lifetime),))
+        state = release.add(state, Sample(None, (reading,)), limits, at)
+        state = release.follow_traffic(state, 100 if now > 130 else 0, at, now, has_traffic=now > 130)
+        stage = Stage.BAKE if now > 130 else Stage.ANALYSIS
+        state = release.judge(state, Situation(at, now, limits, stage, has_pods=now >= 12, template="v2"))
+    return [sign.text for sign in state.signs if sign.level is Level.LASTING]
+
+
+def test_a_rare_endpoint_counts_if_stable_has_served_it_only_during_the_release():
+    (text,) = find_signs_after_young_stable(checkout_fails_at=150)
+    assert "requests to /checkout failed" in text
+    assert not find_signs_after_young_stable(checkout_fails_at=0)
 
 
 def test_an_endpoint_that_had_already_failed_on_stable_is_no_finding():

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from daemon.detection.policy.whole_service import stored_baseline
 from daemon.detection.policy.whole_service.past import Past, is_worse
 from daemon.detection.policy.whole_service.sources import Sources, SourceState
+from daemon.model.measurements import add_up
 from daemon.model.release_memory import Source, StoredBaseline
 
 AMPLE_REQUESTS = 200
@@ -80,6 +81,18 @@ def _has_recovered(state: SourceState, *, was_broken: bool) -> bool:
 def renew_if_calm(baselines: Baselines, sources: Sources) -> Baselines:
     """For the new version at 100%. It does not answer for what stable has done too, such as a 404 for a feature."""
     return _replace(baselines, (state.past.store(source) for source, state in sources.items() if _is_calm(state)))
+
+
+def renew_lifetimes(baselines: Baselines, sources: Sources) -> Baselines:
+    """For the new version at 100%. Young pods of stable can have served a rare endpoint only during the release."""
+    renewed = []
+    for stored in baselines:
+        state = sources[stored.source]
+        lifetime = add_up(state.past.lifetime)
+        if state.baseline is not None and _is_calm(state) and lifetime.requests > state.baseline.lifetime.requests:
+            longer = state.baseline._replace(lifetime=lifetime)
+            renewed.append(stored_baseline.store(stored.source, longer, is_broken=stored.is_broken))
+    return _replace(baselines, renewed)
 
 
 def _is_calm(state: SourceState) -> bool:

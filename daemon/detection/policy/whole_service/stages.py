@@ -123,8 +123,9 @@ def hand_over(service: Service, memory: ReleaseMemory, at: datetime.datetime) ->
     # Without traffic, as in a blue-green release, the baseline of a quiet service is still open.
     service, memory, _ = _complete_baselines(service, memory, at, needed=0)
     is_long = outages.seconds_between(memory.pods_since or at, at) >= MEMORY_SECONDS
-    if is_long and memory.outage is None:
-        service, memory, _ = _set_baselines(service, memory, baselines.renew_if_calm(memory.baselines, service.sources))
+    if memory.outage is None:
+        renew = baselines.renew_if_calm if is_long else baselines.renew_lifetimes
+        service, memory, _ = _set_baselines(service, memory, renew(memory.baselines, service.sources))
     return Judgement(service.restart(), memory)
 
 
