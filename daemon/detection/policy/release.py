@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from daemon.detection.policy import lost_answers, lost_sight, probation
 from daemon.detection.policy import replacement as _replacement
-from daemon.detection.policy.pods import first_crash
+from daemon.detection.policy.pods import first_crash, stuck
 from daemon.detection.policy.pods.baseline import find_dying_pods
 from daemon.detection.policy.pods.states import PodHistory, PodObservation
 from daemon.detection.policy.pods.stuck import Silences
@@ -473,7 +473,7 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
         dataclasses.replace(verdict, memory=memory), requests, is_resumed=situation.is_resumed
     )
     verdict = situation.probes.apply(lost_sight.apply(neighbors.apply(analysis.apply(verdict))))
-    verdict = situation.silences.apply(verdict)
+    verdict = situation.silences.apply(stuck.prolong(verdict, state.verdict, pods, now))
     lost_share = max(lost_answers.find_lost_share(state.shortfall, memory), situation.silences.stuck_share)
     return dataclasses.replace(state, verdict=verdict, pods=pods, lost_share=lost_share)
 

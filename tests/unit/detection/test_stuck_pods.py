@@ -55,12 +55,14 @@ class Pod:
     calls: int = 0
     is_ready: bool = True
     has_users: bool = True
+    restarts: int = 0
 
     def document(self, number):
         probe = {"httpGet": {"path": "/readyz", "port": "http"}}
         container = {"ports": [{"name": "http", "containerPort": 8000 + number}], "readinessProbe": probe}
         ready = {"type": "Ready", "status": str(self.is_ready)}
         status = {"phase": "Running", "podIP": "127.0.0.1", "conditions": [ready]}
+        status["containerStatuses"] = [{"restartCount": self.restarts}]
         return {"metadata": {"name": self.name}, "spec": {"containers": [container]}, "status": status}
 
     def stall(self, seconds):
@@ -93,6 +95,8 @@ class Release(protocols.Observer):
 
     is_leading = True
     failure_threshold = 3
+    restart_seconds = math.inf
+    """After so long without readiness, the liveness probe has restarted a pod."""
     is_struck = False
     strikes = 0
     soaked = 0.0
@@ -157,6 +161,19 @@ class Release(protocols.Observer):
             await asyncio.sleep(PROBE_PERIOD_SECONDS)
             failures = failures + 1 if pod.stalled_until > now() + 1 else 0
             pod.is_ready = failures < self.failure_threshold
+            if not pod.is_ready and self.restart_seconds < math.inf:
+                await self.restart(pod)
+                failures = 0
+
+    async def restart(self, pod):
+        """The new process deadlocks again soon after its first user."""
+        await asyncio.sleep(self.restart_seconds)
+        pod.restarts += 1
+        pod.stalled_until = pod.requests = pod.waiting = 0.0
+        pod.is_ready = True
+        await asyncio.sleep(3)
+        if pod.has_users:
+            pod.stall(math.inf)
 
     def follow_verdict(self):
         """The controller. A strike takes the users and repeats the steps, and a hold stops their clock."""
@@ -311,6 +328,7 @@ def observe_busy_version(metrics, seed):
 def observe_deadlock(metrics, seed):
     """Yields what is wrong with the release of a version that deadlocks, under the default readiness probe."""
     release, begins_at = generate(metrics, seed)
+    release.restart_seconds = (math.inf, 5, 9)[seed % 3]
     if (end := release.play(deadlock, begins_at, 70)) != "rollback":
         yield f"it ends with {end}"
     if (lost := release.lost / len(release.new)) > 30:
@@ -334,6 +352,7 @@ def test_a_deadlock_loses_its_users_at_once_and_is_rolled_back(metrics, seed):
         ("_DEAD_SECONDS", 6, observe_busy_version, "it ends with rollback"),
         ("_TIMES_BUSY", 0, observe_busy_version, "it ends with None"),
         ("_PAUSE_SECONDS", 12, observe_deadlock, "each pod has lost"),
+        ("prolong", lambda verdict, *_: verdict, observe_deadlock, "each pod has lost"),
     ],
 )
 def test_the_observers_notice_a_broken_rule(monkeypatch, name, value, observe, problem):

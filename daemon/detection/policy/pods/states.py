@@ -157,6 +157,16 @@ class PodHistory:
             resizes=resizes,
         )
 
+    def find_lapsed_share(self, now: float) -> float:
+        """The part of the canary's pods that have become unready, or were restarted from that state."""
+        unready = {name for name, one in self.readiness.items() if one.unready_since is not None}
+        restarted = {name for name, since in self.stalls.items() if since > self.counts_since(now)}
+        return len(unready | restarted) / max(1, len(self.latest.canary))
+
+    def counts_since(self, now: float) -> float:
+        """Earlier lapses are forgotten, or stable has had them too."""
+        return max(self.stable_unwell_at, now - _LAPSE_MEMORY_SECONDS)
+
     def _find_readiness(self, pod: MeasuredPod, resizes: Mapping[str, Resizes]) -> _Readiness | None:
         """After a restart for a resize, a pod gets the time of any start."""
         before, after = (known.get(pod.name, Resizes(pod)).restarts for known in (self.resizes, resizes))
@@ -276,7 +286,7 @@ def _find_unready_fault(history: PodHistory, now: float) -> str:
     if 2 * (stuck := sum(has_lasted(one.unready_since, _UNREADY_SECONDS) for one in known)) > len(pods):
         duration = describe_duration(_UNREADY_SECONDS)
         return f"{stuck} of {len(pods)} canary pods have been unready for {duration}, while stable is ready"
-    earliest = max(history.stable_unwell_at, now - _LAPSE_MEMORY_SECONDS)
+    earliest = history.counts_since(now)
     stalled = sum(earliest < since <= now - PROBE_SECONDS for since in history.stalls.values())
     if 2 * stalled > len(pods):
         return f"{stalled} of {len(pods)} canary pods were unready until a restart, while stable is ready"

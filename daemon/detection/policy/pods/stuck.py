@@ -6,6 +6,7 @@ takes the users away at once, but leaves the rollback to the readiness probe of 
 - A network policy refuses or drops a connection. A stuck process accepts it, and then says nothing.
 - A silence counts only until a call that stable has answered. So a shared outage and a busy Pullback take no users.
 - Any answer ends a silence, however late it is. Its strike ends with it, and does not count against the version.
+- The strike goes on while the pods fail that probe. A restart then does not give them users just before the rollback.
 - A pod that answers again was busy. The next silence must be twice as long, so that its release comes to an end.
 - A good answer proves nothing about the requests of users (invariant 34).
 
@@ -17,6 +18,7 @@ import dataclasses
 import math
 from collections.abc import Iterator, Sequence
 
+from daemon.detection.policy.pods.states import PodHistory
 from daemon.detection.policy.requests.harm import Sign
 from daemon.detection.policy.requests.harm_run import Level
 from daemon.detection.policy.rules import RuleName
@@ -115,3 +117,10 @@ class Silences:
     def _is_stuck(self, pod: Calls) -> bool:
         is_overdue = self.stable_answered_at - pod.silent_since >= max(pod.timeout + _PAUSE_SECONDS, self.patience)
         return is_overdue and pod.has_answered and pod.accepted >= _MIN_ACCEPTED
+
+
+def prolong(verdict: CanaryVerdict, before: CanaryVerdict, pods: PodHistory, now: float) -> CanaryVerdict:
+    """Keeps the strike of stuck pods until ``pods.states`` has decided about them, or they are ready again."""
+    if before.has_stuck_pods and verdict.state is VerdictState.SUSPECT and pods.find_lapsed_share(now) > MOST:
+        return dataclasses.replace(verdict, is_struck=True, rule=RuleName.STUCK_PODS)
+    return verdict
