@@ -22,7 +22,7 @@ def read_stable_service(rollout):
 
 
 def keeps_stable_pods(rollout):
-    """Whether Argo Rollouts would count no canary pod as available for a year, whoever promotes the release."""
+    """Whether Argo Rollouts would count no canary pod as available for a year, also in a promotion."""
     spec = rollout["spec"]
     return 365 * 86400 <= spec.get("minReadySeconds", 0) < spec.get("progressDeadlineSeconds", 600)
 
