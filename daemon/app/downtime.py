@@ -36,7 +36,8 @@ async def read_doubt(settings: Settings, client: KubernetesClient) -> Doubt | No
     if lease.renewed_at is None:
         return Doubt(DoubtKind.DAEMON_UNKNOWN, "its Lease has no time")
     is_given_up = not lease.holder and lease.duration_seconds == 1
-    terms, now = settings.lease, client.clock.now()
+    terms = settings.lease
+    now = client.clock.now()
     patience = _MISSED_ATTEMPTS * terms.retry_period if is_given_up else _MISSED_RENEWALS * terms.duration
     is_active = (now - lease.renewed_at).total_seconds() <= patience
     return None if is_active else describe_stopped(namespace, lease.renewed_at, now)

@@ -25,7 +25,8 @@ _ACCOUNT_SOURCES = (
 
 async def read(client: KubernetesClient, deployment: Mapping[str, Any], path: pathlib.PurePath) -> bytes | None:
     """None if no object has the file, as with a volume that a sidecar fills. Raises ExternalError."""
-    namespace, pod = deployment["metadata"]["namespace"], deployment["spec"]["template"]["spec"]
+    namespace = deployment["metadata"]["namespace"]
+    pod = deployment["spec"]["template"]["spec"]
     sources, name = _find_volume(pod, path)
     for source in sources:
         if at(source, "serviceAccountToken", "path") == name:

@@ -44,7 +44,8 @@ class SharedSettingsTask(Task):
         return None
 
     async def _write(self, namespace: str, leadership: Leadership) -> None:
-        actor, data = Actor(namespace), {shared.KEY: shared.write(self._settings, namespace)}
+        actor = Actor(namespace)
+        data = {shared.KEY: shared.write(self._settings, namespace)}
         try:
             found = await self._client.get(CONFIG_MAPS, namespace, shared.CONFIG_MAP)
         except errors.NotFound:

@@ -153,7 +153,8 @@ class DashboardActions:
         """What the command says about Argo CD and Flux before it writes."""
         if action not in {"pause", "release", "promote"} or (action == "promote" and canary.has_controller):
             return ()
-        owners, store = build_owners(self._settings, self._client), self._view.store
+        owners = build_owners(self._settings, self._client)
+        store = self._view.store
         if action == "promote":
             return gitops.require_lasting(await find_weight_commits(owners, store, canary, asked.weight))
         if action == "release":
@@ -231,7 +232,8 @@ class DashboardActions:
             return Preview("An earlier revert continues.", {}, command)
         if plan.is_deployed:
             return Preview("The last good version is on its way back, and skips its remaining steps.", {}, command)
-        workload, template = plan.state.workload, plan.choice.template
+        workload = plan.state.workload
+        template = plan.choice.template
         images = {"before": list(workload.all_images), "after": list(template.images)}
         commits = await gitops.find_revert_commits(self._settings, plan)
         effect = add_warnings(f"The last good version comes back: {plan.choice.evidence}.", commits)

@@ -12,7 +12,10 @@ from daemon.util import errors
 # Only the completion needs it.
 lazy from daemon.cli.commands import completion
 
-SUCCESS, FAILURE, USAGE_ERROR, INTERRUPTED = 0, 1, 2, 130
+SUCCESS = 0
+FAILURE = 1
+USAGE_ERROR = 2
+INTERRUPTED = 130
 COMPLETE = "__complete"
 """The command that completion scripts call. Users do not call it, so the parser does not know it."""
 

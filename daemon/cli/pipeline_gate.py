@@ -60,7 +60,8 @@ def _describe_pods(snapshot: GateSnapshot, workload: Workload) -> str:
 
 def _describe_records(snapshot: GateSnapshot, workload: Workload, *, is_judged: bool) -> str:
     """Empty if the daemon has seen this version at this weight."""
-    record, weight = snapshot.record, snapshot.weight
+    record = snapshot.record
+    weight = snapshot.weight
     if weight == 0 and not snapshot.canary.has_controller:
         return ""  # the analysis begins with the first requests
     if record is None or record.template_hash != workload.template_hash or record.is_ended:
@@ -76,7 +77,9 @@ def _describe_owed_step(snapshot: GateSnapshot, gate: WebhookType, *, is_judged:
 
     Flagger repeats its steps after a strike, and Pullback knows which of them is the last. A pipeline does neither.
     """
-    canary, record, advance = snapshot.canary, snapshot.record, snapshot.canary.advance_request
+    canary = snapshot.canary
+    record = snapshot.record
+    advance = snapshot.canary.advance_request
     if snapshot.limit.obstacles:
         obstacle = snapshot.limit.obstacles[0]
         return f"{obstacle.detail}; the release continues {obstacle.ends}"

@@ -63,7 +63,8 @@ class ChangeReader:
 
     def _find_promotion(self, canary: Canary) -> _Specs:
         """Empty unless the log ends with the present release. It falls behind while no leader runs."""
-        serving, previous = canary.configuration.serving, canary.configuration.previous
+        serving = canary.configuration.serving
+        previous = canary.configuration.previous
         if serving is None or previous is None or canary.is_under_analysis:
             return ()
         if canary.has_controller:
@@ -90,7 +91,8 @@ class ChangeReader:
 
     async def _read_rollout(self, canary: Canary) -> _Templates:
         found = await list_templates(self._client, canary.ref.namespace, canary.uid)
-        templates, previous = {one.revision: one.document for one in found}, canary.promoted_revision
+        templates = {one.revision: one.document for one in found}
+        previous = canary.promoted_revision
         if previous == canary.revision:
             others = (one for one in self._store.revisions(canary.ref) if one.revision != canary.revision)
             promoted = sorted((one.promoted_at, one.revision) for one in others if one.promoted_at is not None)
@@ -98,7 +100,8 @@ class ChangeReader:
         return [templates[one] for one in (previous, canary.revision) if one in templates]
 
     async def _read_deployments(self, canary: Canary) -> _Templates:
-        namespace, names = canary.workload_namespace, (canary.stable_workload, canary.workload)
+        namespace = canary.workload_namespace
+        names = (canary.stable_workload, canary.workload)
         if not all(names):
             return ()
         stable, new = [await self._client.get(DEPLOYMENTS, namespace, name) for name in names]

@@ -34,7 +34,8 @@ from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.util import system
 from daemon.util.parsing import formats
 
-_MAX_RECENT_ALERTS, _MAX_FAILED_VERSIONS = 256, 3
+_MAX_RECENT_ALERTS = 256
+_MAX_FAILED_VERSIONS = 3
 _MAX_CLOCK_LEAD = datetime.timedelta(minutes=5)
 
 
@@ -129,7 +130,8 @@ class AlertCorrelator:
         reader = self._index.reader
         namespace = "" if reader.is_infrastructure(match.namespace) else match.namespace
         for record in self._records.latest():
-            ref, canary = record.canary, self._cache.canary(record.canary)
+            ref = record.canary
+            canary = self._cache.canary(record.canary)
             is_replaced = is_page_after_promotion(record) and canary is not None and canary.revision != record.revision
             if not failed_versions.can_follow(alert, record, namespace, is_replaced=is_replaced):
                 continue
@@ -159,7 +161,8 @@ class AlertCorrelator:
         last = heapq.nlargest(_MAX_FAILED_VERSIONS, earlier, key=lambda one: one.started_at)
         if not last or self._cache.workload(canary) is None:
             return None
-        identity, revisions = self._index.identity(canary.ref), self._cache.revisions(canary.ref)
+        identity = self._index.identity(canary.ref)
+        revisions = self._cache.revisions(canary.ref)
         return failed_versions.find_rollback(alert, identity, self._index.reader, last, revisions)
 
     def _find_match(self, alert: Alert) -> CorrelationResult:
@@ -181,7 +184,8 @@ class AlertCorrelator:
 
     def _keep_earlier_match(self, alert: Alert, ref: CanaryRef, present: CorrelationResult) -> CorrelationResult:
         """Other canaries have begun or ended since the alert has matched ``ref``. That settles no doubt about it."""
-        canary, alone = self._paused.get(ref), self._correlate_among(alert, (ref,))
+        canary = self._paused.get(ref)
+        alone = self._correlate_among(alert, (ref,))
         is_noted = canary is not None and any(one.fingerprint == alert.fingerprint for one in canary.noted_alerts)
         detail = "the same alert has matched it before"
         kept = CorrelationResult(ref, None, detail, is_about_application=is_noted, other_owner=alone.other_owner)

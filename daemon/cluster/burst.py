@@ -73,6 +73,7 @@ class AlertBurst:
         if self._limit is not None:
             self._limit.cancel()
         self._ended.set()
-        deferred, self._deferred = self._deferred, {}
+        deferred = self._deferred
+        self._deferred = {}
         for callback in deferred.values():
             callback()

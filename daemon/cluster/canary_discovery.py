@@ -101,10 +101,12 @@ class CanaryDiscovery:
     def follow_weights(self, route: Route, ref: CanaryRef) -> bool:
         """Updates the only canary of an object whose declaration is the same. False if that needs a rebuild."""
         key = ClaimKey(route.ref)
-        claim, canary = self._claims.get(key), self._store.canary(ref)
+        claim = self._claims.get(key)
+        canary = self._store.canary(ref)
         if claim is None or canary is None or self._canary_of.get(key) != ref or route.uid != canary.uid:
             return bool(route.controller_owner) and canary is not None and canary.has_controller
-        workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
+        workload = self._store.workload(canary)
+        stable = self._store.stable_workload(canary)
         if workload is None or canary.hold is not None or claim.backends != discovery.declared_backends(route):
             return False
         if self._awaits_weight(canary):
@@ -268,7 +270,9 @@ class CanaryDiscovery:
 
     def _build_claim(self, route: Route, earlier: Route | None, scope: AnnotationScope) -> RouteClaim | None:
         """``earlier`` is the result of ``_undo_rollbacks``. Of a shared object, both are the views of one service."""
-        declared, is_stand_in, is_annotated = discovery.declared_backends(route), False, discovery.is_annotated(route)
+        declared = discovery.declared_backends(route)
+        is_stand_in = False
+        is_annotated = discovery.is_annotated(route)
         stored = self._store.route(route.ref) or route
         records = self._list_revisions(route, ClaimKey(route.ref, scope.service))
         if declared is not None and route.is_alternative and not declared.has_stable:
@@ -432,7 +436,8 @@ class CanaryDiscovery:
         self._request_rebuild([ref], UpdatePriority.REBUILD)
 
     def _index_entries(self, claim: RouteClaim) -> list[tuple[dict[Any, set[ClaimKey]], Hashable]]:
-        backends, owner = claim.backends, claim.owner
+        backends = claim.backends
+        owner = claim.owner
         keys = discovery.workload_keys(backends, claim.named) | claim.selected_applications
         return [
             *((self._by_backend, one) for one in backends.canary),
@@ -466,8 +471,10 @@ class CanaryDiscovery:
 
     def _find_related(self, claim: RouteClaim) -> set[ClaimKey]:
         """All claims of the same canary: connected by a canary backend or by the Deployment of its pods."""
-        found, pending = {claim.key}, [claim]
-        backends, workloads = set[Backend](), set[tuple[str, str]]()
+        found = {claim.key}
+        pending = [claim]
+        backends = set[Backend]()
+        workloads = set[tuple[str, str]]()
         while pending:
             one = pending.pop()
             # Each connection is followed once. A canary can have thousands of route objects with the same backend.
@@ -502,7 +509,8 @@ class CanaryDiscovery:
                 # Computes the statuses that ``_build_canary`` needs in time slices.
                 statuses = self._store.statuses(self._add_stable(discovery.merge_backends(claims), None))
                 yield from itertools.takewhile(lambda status: status.at_zero, statuses)
-        pending, done = [first] if first in self._outdated else [], set[ClaimKey]()
+        pending = [first] if first in self._outdated else []
+        done = set[ClaimKey]()
         self._outdated.discard(first)
         while pending:
             ref = pending.pop()
@@ -565,7 +573,8 @@ class CanaryDiscovery:
 
     def _list_names(self, claims: list[RouteClaim], primary: RouteClaim) -> list[str]:
         """The names that no other canary has. The first is that of the canary. Empty if there is none."""
-        route, group = primary.route, {one.key for one in claims}
+        route = primary.route
+        group = {one.key for one in claims}
         taken = {one.key.name.name for one in claims if self._is_name_taken(one, group)}
         backends = self._add_stable(discovery.merge_backends(claims), None)
         unnamed = self._describe_unnamed(claims, primary, backends)
@@ -592,7 +601,8 @@ class CanaryDiscovery:
     def _describe_unnamed(
         self, claims: list[RouteClaim], primary: RouteClaim, backends: CanaryBackends
     ) -> UnnamedCanary:
-        group, stable = {one.key for one in claims}, {backend.key for backend in backends.stable}
+        group = {one.key for one in claims}
+        stable = {backend.key for backend in backends.stable}
         others = (self._claims[ref] for service in stable for ref in self._by_service.get(service, set()) - group)
         rivals = [one for one in others if not one.is_stand_in and stable & {it.key for it in one.backends.stable}]
         usual = self._list_first_names(primary)
@@ -697,7 +707,8 @@ class CanaryDiscovery:
             return None
         route = primary.route
         ref = CanaryRef(route.ref.namespace, names[0])
-        known, records = self._store.canary(ref), self._store.revisions(ref)
+        known = self._store.canary(ref)
+        records = self._store.revisions(ref)
         active = [record for record in self._store.records(ref) if record.is_active]
         held = known if known is not None and known.uid == route.uid and active else None
         backends = self._add_stable(discovery.merge_backends(claims), held)
@@ -721,7 +732,8 @@ class CanaryDiscovery:
             workload = known = None  # the record has the revision
         if workload is None and discovery.was_promoted(recorded, stable) and not self._has_weight(backends):
             # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.
-            at_zero, is_named = True, False
+            at_zero = True
+            is_named = False
         staged = is_named and discovery.uses_stage_driver(route)
         has_stages = staged and not self._is_finished(ref, workload)
         phase = discovery.find_phase(at_zero=at_zero, staged=has_stages, workload=workload, stable=stable)

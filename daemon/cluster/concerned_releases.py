@@ -22,7 +22,8 @@ _Selector = Mapping[str, str]
 
 
 def find(cache: ClusterCache, index: CanaryIndex, match: CorrelationResult) -> tuple[CanaryRef, ...]:
-    namespace, active = match.namespace, index.active()
+    namespace = match.namespace
+    active = index.active()
     if match.candidates:
         return tuple(ref for ref in match.candidates if ref in active)[: missed_alerts.MAX_CANDIDATES]
     found = index.active(namespace)

@@ -23,10 +23,12 @@ MAX_CANARY_BACKENDS = 2 * MAX_BACKENDS
 """Limits the backends that lead to one canary, in all route objects of a namespace together."""
 MAX_SERVICE_BACKENDS = 10 * MAX_CANARY_BACKENDS
 """The same for all canaries of one Service together. Each canary gets an equal part."""
-MAX_FOREIGN_ROUTES, MAX_FOREIGN_BACKENDS = 100, 500
+MAX_FOREIGN_ROUTES = 100
+MAX_FOREIGN_BACKENDS = 500
 """Limit the route objects and backends that lead to one canary from a namespace without consent."""
 
-_CACHED_ITEMS, _CACHED_ITEMS_PER_BACKEND = 1_000, 16
+_CACHED_ITEMS = 1_000
+_CACHED_ITEMS_PER_BACKEND = 16
 """Limits the paths and patch operations that are cached for a route object. Many canaries can share its backends."""
 
 _MAX_CHECKED_ROUTES = 50
@@ -234,7 +236,8 @@ class RouteIndex:
         Objects above the limits of their namespace are skipped. Otherwise the users of one namespace could block the
         daemon with many large objects that lead to any canary.
         """
-        sizes, counts = Counter[tuple[str, bool]](), Counter[tuple[str, bool]]()
+        sizes = Counter[tuple[str, bool]]()
+        counts = Counter[tuple[str, bool]]()
         for position, route in enumerate(self.routes_to(backends, grants, limit)):
             has_consent = ownership.has_consent(route, backends, grants)
             key = route.ref.namespace, has_consent

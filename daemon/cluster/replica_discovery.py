@@ -58,7 +58,8 @@ class ReplicaDiscovery:
 
         If ``expected`` has a Service of its own, a route is about to name it.
         """
-        workloads, declared = self._store.workloads(stable.namespace), self._declared.get(stable.namespace, {})
+        workloads = self._store.workloads(stable.namespace)
+        declared = self._declared.get(stable.namespace, {})
         canaries = [workloads.get(name) for name, other in declared.values() if other == stable.name]
         own_service = discovery.find_own_service(expected, [stable], self._store.services(stable.namespace).values())
         if expected is not None and expected.replicas and not own_service:

@@ -75,7 +75,8 @@ class RestingServices:
                 self._by_workload[workload].add(service)
 
     def _build(self, service: Service, last: CanaryRevision) -> Canary | None:
-        namespace, own = service[0], self._resting.get(service)
+        namespace = service[0]
+        own = self._resting.get(service)
         stable = discovery.find_recorded_workload(last, self._store.workloads(namespace))
         backend = discovery.read_recorded_backend(last, STABLE_ANNOTATION)
         spec = self._store.services(namespace).get(service[1])

@@ -90,7 +90,8 @@ class RouteServices:
         return min(selected, default="") or next(iter(others), "")
 
     def _has_changed_others(self, route: Route, own: ServicePart, parts: Sequence[ServicePart]) -> bool:
-        namespace, stable = route.ref.namespace, _with_usual_stable(own.backends).stable
+        namespace = route.ref.namespace
+        stable = _with_usual_stable(own.backends).stable
         releases = self._releases.of_services(namespace, (backend.key for backend in stable))
         workload = self._find.canary(own.backends)
         revisions = {record.revision for record in releases} | ({workload.template_hash} if workload else set())

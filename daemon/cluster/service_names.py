@@ -64,7 +64,8 @@ class ServiceNames:
 
     def replace_service(self, before: ServiceSpec | None, after: ServiceSpec | None) -> set[CanaryRef]:
         """Returns the names in the annotations of both."""
-        old, new = _read_mark(before), _read_mark(after)
+        old = _read_mark(before)
+        new = _read_mark(after)
         if before is not None and old is not None:
             discard(self._marked, old, (before.namespace, before.name))
         if after is not None and new is not None:
@@ -170,7 +171,8 @@ class ServiceNames:
 
     def leads_to(self, service: Service, objects: frozenset[ObjectName]) -> bool:
         """Whether a Service is one of these objects, or selects the pods of one."""
-        spec, workloads = self._find_spec(service), self._store.workloads(service[0])
+        spec = self._find_spec(service)
+        workloads = self._store.workloads(service[0])
         deployed = filter(None, (workloads.get(one.name) for one in objects if one.kind == DEPLOYMENT))
         is_selecting = spec is not None and any(spec.selects(workload.labels) for workload in deployed)
         return is_selecting or service_objects.name_service(service) in objects

@@ -259,7 +259,8 @@ class Store(ClusterCache):
                 self.put_record(rollback)
 
     def _add_history(self, canary: Canary) -> Canary:
-        revisions, stable = self.revisions(canary.ref), self.stable_workload(canary)
+        revisions = self.revisions(canary.ref)
+        stable = self.stable_workload(canary)
         images = stable.all_images if stable is not None else ()
         canary = restart_after_return(use_recorded_start(canary, revisions), self.workload(canary), revisions)
         canary = limit_start(canary, self._clock.now())
@@ -274,10 +275,12 @@ class Store(ClusterCache):
         if workload is not None and workload.is_from_flux != canary.can_be_from_flux:
             canary = dataclasses.replace(canary, can_be_from_flux=workload.is_from_flux)
         if unreached_pods.depends_on_services(canary):
-            services, routes = self.services(canary.ref.namespace), self.routes(canary)
+            services = self.services(canary.ref.namespace)
+            routes = self.routes(canary)
             is_unreached = unreached_pods.are_unreached(canary, workload, services, routes)
             canary = dataclasses.replace(canary, is_promoted_without_users=is_unreached)
-        namespace, workloads = canary.workload_namespace, (workload, self.stable_workload(canary))
+        namespace = canary.workload_namespace
+        workloads = (workload, self.stable_workload(canary))
         canary = failed_builds.mark(canary, workloads, self.workloads(namespace), self.services(namespace))
         canary = overrules.mark(canary, workload, self.records(canary.ref), self.revisions(canary.ref))
         return self._add_freeze(canary)

@@ -19,7 +19,8 @@ def find_doubt(store: Store, unreadable: UnreadableObjects, match: CorrelationRe
     """The result that replaces ``match`` for a firing alert. None if ``match`` holds."""
     canary = store.canary(match.ref) if match.ref is not None else None
     if canary is not None and _seems_idle(store, canary):
-        namespace, own = canary.workload_namespace, {route.ref for route in store.own_routes(canary)}
+        namespace = canary.workload_namespace
+        own = {route.ref for route in store.own_routes(canary)}
         problems = {ref: one for ref, one in _list_problems(store, unreadable).items() if ref in own}
     elif match.reason is Reason.UNMATCHED and match.namespace:
         namespace = match.namespace

@@ -82,7 +82,8 @@ class LargeObjects:
 
         Returns why this version must not be read. The previous one then stays in the store.
         """
-        sizes, key = self._sizes[namespace], (kind, name)
+        sizes = self._sizes[namespace]
+        key = (kind, name)
         before = sizes.pop(key, 0)
         if size < self._smallest:
             if not sizes:

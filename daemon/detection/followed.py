@@ -95,7 +95,8 @@ class Followed:
 
     def judge_freshness(self, interval: float, now: float, *, acts: bool) -> None:
         """Adds to the verdict whether its samples are recent."""
-        step, sources = self.sampler.steps.present, self.list_progress(interval)
+        step = self.sampler.steps.present
+        sources = self.list_progress(interval)
         self.freshness = self.freshness.follow(
             step, sources, now, acts=acts, has_signs=self.state.requests.is_suspicious, step_seconds=self.step_seconds
         )

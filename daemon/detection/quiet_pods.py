@@ -37,7 +37,8 @@ class QuietPods:
         return total if total or (counts and None not in counts) else None
 
     async def _count(self, pod: MeasuredPod, seconds: float) -> float | None:
-        counter, clock = PodCounter(self._metrics), asyncio.get_running_loop().time
+        counter = PodCounter(self._metrics)
+        clock = asyncio.get_running_loop().time
         try:
             before = await counter.read(pod, clock())
             await asyncio.sleep(seconds)

@@ -225,11 +225,13 @@ class RequestMonitor:
 
     def measurements(self) -> tuple[MeasurementState, ...]:
         """The state of every canary whose versions are compared here."""
-        now, states = asyncio.get_running_loop().time(), []
+        now = asyncio.get_running_loop().time()
+        states = []
         for ref, known in self._measured.items():
             if known.is_analysed and (known.has_read or known.freshness.is_behind):
                 ages = [source.age(now) for source in known.list_progress(self._timing.interval) if source.decides]
-                evidence, unreadable = known.state.requests.evidence, known.sampler.unreadable_pods
+                evidence = known.state.requests.evidence
+                unreadable = known.sampler.unreadable_pods
                 is_behind = known.decides and known.freshness.is_behind
                 states.append(MeasurementState(ref, evidence, max(ages, default=0.0), unreadable, is_behind))
         return tuple(states)
@@ -291,10 +293,8 @@ class RequestMonitor:
             self._visits.note_change(ref)
             return
         with self._contain_errors(ref):
-            weight, rollback = (
-                self._snapshots.weight(canary),
-                self._snapshots.active_rollback(canary, self._states.get(ref)),
-            )
+            weight = self._snapshots.weight(canary)
+            rollback = self._snapshots.active_rollback(canary, self._states.get(ref))
             surroundings = canary, weight, rollback, self._store.workload(canary), self._store.stable_workload(canary)
             if surroundings != measured.surroundings:  # most changes are only Pullback's own writes of the record
                 measured.surroundings = surroundings
@@ -342,7 +342,8 @@ class RequestMonitor:
     async def _find_canaries(self) -> None:
         while True:
             await self._burst.wait()
-            now, wanted = asyncio.get_running_loop().time(), {canary.ref: canary for canary in self._wanted()}
+            now = asyncio.get_running_loop().time()
+            wanted = {canary.ref: canary for canary in self._wanted()}
             self._asked_at = {ref: at for ref, at in self._asked_at.items() if now - at < _CHECK_MEMORY_SECONDS}
             self._failed_at = {ref: at for ref, at in self._failed_at.items() if now - at < _AFTER_ERROR_SECONDS}
             ended = ((ref, old) for ref, old in self._ended.items() if self._store.canary(ref) is not None)
@@ -364,7 +365,8 @@ class RequestMonitor:
         """False if the canary needs no measurement."""
         if (stage := self._find_stage(canary)) is None:
             return False
-        measured, is_leading = self._find(canary), self._leader.is_leading
+        measured = self._find(canary)
+        is_leading = self._leader.is_leading
         if measured is None or self._is_outdated(canary, measured, stage, is_leading=is_leading):
             measured = await self._begin(canary, stage)
         measured.is_of_leader = is_leading
@@ -465,7 +467,8 @@ class RequestMonitor:
         has_traffic |= canary.has_unreached_pods and canary.is_under_analysis
         # While the stable Deployment takes over the version, it has all requests, whatever the routes say.
         is_alone = self._follows_service(canary) and has_traffic and self._snapshots.is_finishing(canary)
-        weight, before = FULL_PERCENT if is_alone else measured.weight or 0.0, measured.state.memory
+        weight = FULL_PERCENT if is_alone else measured.weight or 0.0
+        before = measured.state.memory
         measured.state = release.follow_traffic(measured.state, weight, self._clock.now(), now, has_traffic=has_traffic)
         if release.has_switched(before, measured.state.memory):
             measured.sampler.begin_traffic()
@@ -511,7 +514,9 @@ class RequestMonitor:
             self._watch_after_rollback(canary, measured, sample)
 
     def _watch_after_rollback(self, canary: Canary, measured: Followed, sample: release.Sample) -> None:
-        at, before, stop = self._clock.now(), measured.after_rollback, None
+        at = self._clock.now()
+        before = measured.after_rollback
+        stop = None
         if measured.state.stage is Stage.IDLE and not self._snapshots.weight(canary):
             stop = rollback_watch.read_stop(self._store, canary, self._promotion_policy(canary).bake, at)
         watch = after_rollback.add(before, sample, self.profile(canary).limits, at)
@@ -524,7 +529,8 @@ class RequestMonitor:
     def _judge(self, canary: Canary, measured: Followed, stage: Stage = Stage.ANALYSIS) -> None:
         if measured.release != canary.release or (stage is Stage.ANALYSIS and not canary.is_under_analysis):
             return
-        before, was_failing = self.verdict(canary), self.finding(canary) is not None
+        before = self.verdict(canary)
+        was_failing = self.finding(canary) is not None
         measured.state = release.judge(measured.state, self._describe(canary, measured, stage))
         at = self._clock.now()
         self._neighborhood.note(canary.ref, measured, at, lambda: has_open_page(self._store, canary, stage, at))
@@ -566,7 +572,9 @@ class RequestMonitor:
 
     def _report(self, canary: Canary, measured: Followed) -> None:
         """For ``pullback status``, notices and the next leader, which read the record of the revision."""
-        now, verdict, last = asyncio.get_running_loop().time(), measured.state.verdict, measured.reported
+        now = asyncio.get_running_loop().time()
+        verdict = measured.state.verdict
+        last = measured.reported
         is_early = measured.is_analysed and verdict.state is VerdictState.UNKNOWN and not measured.has_read
         if (is_early and not measured.freshness.is_behind) or not verdict.evidence or not self._leader.is_leading:
             return
@@ -575,6 +583,7 @@ class RequestMonitor:
                 return
             if now - measured.reported_at < reports.seconds_between_reports(verdict, last):
                 return
-        measured.reported_at, measured.reported = now, verdict
+        measured.reported_at = now
+        measured.reported = verdict
         result = write_verdict(verdict, canary, holds=self.acts_on(canary) and not canary.is_hold_ended)
         self._observer.requests_compared(canary.ref, result)

@@ -24,7 +24,9 @@ def read_stop(store: Store, canary: Canary, bake_seconds: float, at: datetime.da
     record = newest(record for record in store.revisions(canary.ref) if record.detection is not None)
     if record is None or record.detection is None:
         return None
-    bake, has_cause, is_recent = datetime.timedelta(seconds=bake_seconds), bool(canary.configuration.leftover), False
+    bake = datetime.timedelta(seconds=bake_seconds)
+    has_cause = bool(canary.configuration.leftover)
+    is_recent = False
     if record.promoted_at is None:
         has_cause |= bool(canary.shared_image or canary.referenced_pods)
         is_recent = at - record.detection.at - bake < rollback_bake.UNSEEN

@@ -38,7 +38,8 @@ def has_pods(store: Store, canary: Canary, reader: PodReader) -> bool:
     """Whether pods of the new version run, or are about to. They can do harm before they are ready."""
     if canary.ready_pod_count is not None:
         return bool(canary.pod_count) and canary.revision != canary.promoted_revision
-    workload, (listed, _) = store.workload(canary), reader.pods
+    workload = store.workload(canary)
+    (listed, _) = reader.pods
     if workload is None:
         return canary.is_under_analysis or bool(listed)
     return bool(workload.replicas or workload.ready_replicas)
@@ -72,13 +73,15 @@ def observe_versions(store: Store, canary: Canary, reader: PodReader) -> PodObse
 def add_analysis(
     situation: Situation, store: Store, canary: Canary, reader: PodReader, state: ReleaseState
 ) -> Situation:
-    seen, stable = observe_versions(store, canary, reader), store.stable_workload(canary)
+    seen = observe_versions(store, canary, reader)
+    stable = store.stable_workload(canary)
     # Argo Rollouts itself takes the weight of a canary without ready pods, also while no leader runs.
     has_lost_traffic = canary.is_held or (seen.ready == 0 and seen.crashes_since is not None)
     rises_by_gates = not canary.has_controller or (canary.has_gates and bool(canary.weight_steps))
     can_return = canary.has_gates and can_hold(canary) and not canary.is_by_replicas
     can_return |= _can_delay_pods(canary, situation.at)
-    can_stable_serve, hold = stable is None or stable.can_serve, canary.current_hold
+    can_stable_serve = stable is None or stable.can_serve
+    hold = canary.current_hold
     has_capacity = _has_pods_for_strike(store, canary, state.memory.weight)
     return situation._replace(
         can_cut=can_return and can_stable_serve and has_capacity,

@@ -18,7 +18,8 @@ class ListTurns:
         """For ``absent_seconds``, the answer that the kind is not installed stands for all namespaces."""
         self._absent_seconds = absent_seconds
         self._places = asyncio.Semaphore(_LISTS_AT_ONCE)
-        self._absence, self._absent_until = "", -math.inf
+        self._absence = ""
+        self._absent_until = -math.inf
 
     @contextlib.asynccontextmanager
     async def take(self, *, has_objects: bool) -> AsyncIterator[None]:

@@ -108,7 +108,8 @@ async def open_session(
 async def _reach_service(
     api: ApiConnection, request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
 ) -> aiohttp.ClientResponse:
-    url, host = request.url, request.url.host or ""
+    url = request.url
+    host = request.url.host or ""
     names = f"{host}.".partition(".svc.")[0].rstrip(".").split(".")
     if ".svc." in f"{host}." or host.endswith(_POD_SUFFIX):
         request.proxy = None  # an HTTP_PROXY of the user's company does not know the cluster

@@ -52,7 +52,8 @@ class KubernetesRouteClient:
         if refusal:
             raise errors.Rejected(refusal)
         # The route can be in another namespace than the canary. ``refuse_patch`` has already allowed the change.
-        actor, resource = Actor(ref.namespace), self.served[ref.kind]
+        actor = Actor(ref.namespace)
+        resource = self.served[ref.kind]
         document = await self._client.patch(actor, resource, ref.namespace, ref.name, patch.operations)
         return await self._parse(ref, document)
 

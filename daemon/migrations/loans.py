@@ -14,7 +14,8 @@ from daemon.util.parsing.lenient import at, mapping, text
 
 type _Json = Mapping[str, Any]
 
-_SUSPENSION, _SKIPPED = "pullback.dev/suspension", "pullback.dev/analysis-skipped"
+_SUSPENSION = "pullback.dev/suspension"
+_SKIPPED = "pullback.dev/analysis-skipped"
 _GITOPS = ("pullback.dev/suspended", "pullback.dev/stopped")
 _AUTOSCALER = ("pullback.dev/paused-autoscaler", "pullback.dev/paused-scaler")
 _KEYS: Mapping[Loan, tuple[str, ...]] = {

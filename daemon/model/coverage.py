@@ -8,7 +8,8 @@ from typing import Any
 from daemon.model.blind_spots import BlindSpot
 from daemon.util.parsing.lenient import mapping, sequence, text
 
-HTTP, GRPC = "HTTP", "gRPC"
+HTTP = "HTTP"
+GRPC = "gRPC"
 
 
 class Fault(enum.StrEnum):

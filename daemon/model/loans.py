@@ -83,7 +83,8 @@ class _Selector(Loan):
         return bool(original) and (has_added or super().is_own(present, mark))
 
 
-_CANARY, _ROLLOUT = ("Canary",), ("Rollout",)
+_CANARY = ("Canary",)
+_ROLLOUT = ("Rollout",)
 _ANALYSIS = ("spec", "analysis")
 
 SUSPEND = Loan("suspend", _CANARY, ("spec", "suspend"), bool, value=True, is_switch=True)

@@ -98,7 +98,9 @@ NO_SOURCES = ConfigSources()
 
 
 def find_sources(pod_spec: Mapping[str, Any]) -> ConfigSources:
-    config_maps, required, secrets = set(), set(), set()
+    config_maps = set()
+    required = set()
+    secrets = set()
     for source in map(mapping, _list_sources(pod_spec)):
         for field, reference in source.items():
             name = text(at(reference, "name") or at(reference, "secretName"))

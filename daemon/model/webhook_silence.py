@@ -13,7 +13,8 @@ from daemon.model.revision import CanaryRevision, EntryKind
 from daemon.util.parsing import formats
 
 _INTERVALS = 3
-_DEFAULT_SECONDS, _MIN_SECONDS = 60.0, 10.0
+_DEFAULT_SECONDS = 60.0
+_MIN_SECONDS = 10.0
 """Flagger's interval."""
 _WRITE_SECONDS = 60.0
 """A replica can wait this long before it records that a call was repeated."""

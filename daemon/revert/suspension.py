@@ -21,7 +21,8 @@ from daemon.util import errors
 
 _MAX_ATTEMPTS = 6
 _CHECK_SECONDS = 10.0
-_SYNC_SECONDS, _POLL_SECONDS = 10.0, 0.25
+_SYNC_SECONDS = 10.0
+_POLL_SECONDS = 0.25
 """The wait for a sync that has begun. After this time, it usually waits only for healthy pods."""
 
 

@@ -173,7 +173,8 @@ class Reverter:
 
 def _replacing(choice: ChosenVersion, state: RevertState) -> ChosenVersion:
     """The bad version is that of ``state``, and not the template that another client makes of it later."""
-    known_hash, known_revision = choice.replaced_template_hash, choice.replaced_revision
+    known_hash = choice.replaced_template_hash
+    known_revision = choice.replaced_revision
     return dataclasses.replace(
         choice,
         replaced_template_hash=state.workload.template_hash if known_hash is None else known_hash,
@@ -274,7 +275,8 @@ class RevertTask(Task):
 
     async def _has_good_template(self, canary: Canary) -> bool:
         """A restored template of a Rollout has another hash than its record. Its ReplicaSet connects the two."""
-        workload, records = self._store.workload(canary), self._store.revisions(canary.ref)
+        workload = self._store.workload(canary)
+        records = self._store.revisions(canary.ref)
         if workload is None or is_known_good(workload, records):
             return workload is not None
         history, _ = await self._reverts.read_history(canary)

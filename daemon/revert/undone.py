@@ -36,7 +36,8 @@ class UndoneRevertTask(Task):
         if canary is None or found is None:
             return None
         revert, requested_by = found
-        owner, now = await self._find_owner(canary), self._clock.now()
+        owner = await self._find_owner(canary)
+        now = self._clock.now()
         actor = "a deployment" if owner is None else str(owner.owner)
         record = NewRollback(
             namespace=ref.namespace,

@@ -109,7 +109,8 @@ class Executor:
 
         routes = [step for step in plan.steps if isinstance(step, SetRouteToZero)]
         others = [step for step in plan.steps if not isinstance(step, SetRouteToZero | AbortRollout)]
-        loop, slots = asyncio.get_running_loop(), asyncio.Semaphore(_MAX_ROUTE_WRITES - 1)
+        loop = asyncio.get_running_loop()
+        slots = asyncio.Semaphore(_MAX_ROUTE_WRITES - 1)
         aborts = [loop.create_task(execute_step(step)) for step in plan.steps if isinstance(step, AbortRollout)]
         urgent = [*aborts, *(loop.create_task(execute_with_limit(step)) for step in routes[1:])]
         rest = [loop.create_task(execute_after_routes(step)) for step in others]

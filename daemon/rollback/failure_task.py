@@ -116,5 +116,6 @@ class ControllerFailureTask(Task):
         return all(route.at_zero for route in self._store.statuses(canary.backends))
 
     def _is_unrecorded(self, canary: Canary) -> bool:
-        revisions, records = self._store.revisions(canary.ref), self._store.records(canary.ref)
+        revisions = self._store.revisions(canary.ref)
+        records = self._store.records(canary.ref)
         return evaluation.has_unrecorded_failure(canary, revisions, records, self._clock.now())

@@ -21,7 +21,9 @@ from daemon.util import errors
 
 _MAX_ROUTES = 8
 """For one decision. A controller or a chart sets the same weight in all of its routes."""
-_SURVEY_SECONDS, _SURVEY_READ_SECONDS, _SURVEY_CONCURRENCY = 1.0, 0.9, 4
+_SURVEY_SECONDS = 1.0
+_SURVEY_READ_SECONDS = 0.9
+_SURVEY_CONCURRENCY = 4
 _LASTING_ERRORS = (errors.Rejected, errors.Unreadable)
 """No later read can succeed either."""
 
@@ -118,7 +120,8 @@ class LiveReader:
             yield from self._deployment_reads(canary) if canary.is_by_replicas else self._route_reads(canary)
 
     def _other_reads(self, canary: Canary) -> Iterator[Awaitable[None]]:
-        store, ref = self.store, canary.ref
+        store = self.store
+        ref = canary.ref
         if canary.has_controller:
             yield from self._route_reads(canary)
         if not canary.is_by_replicas:

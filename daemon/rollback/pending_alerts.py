@@ -61,7 +61,8 @@ class PendingReplies:
     """Calls of the observer. They take as long as the decisions, so they run when the writes are sent (invariant 2)."""
 
     def report(self) -> None:
-        reports, self.reports = self.reports, []
+        reports = self.reports
+        self.reports = []
         for report in reports:
             report()
 
@@ -222,7 +223,8 @@ def _has_room(canary: Canary | None, planned: Collection[Step], step: Step) -> b
 
 def _gate_step(snapshot: CanarySnapshot, pending: PendingAlert, decision: Decision) -> Step | None:
     """Returns the step that pauses or resumes the canary. ``None`` if nothing has to be written."""
-    canary, alert = snapshot.canary, pending.alert
+    canary = snapshot.canary
+    alert = pending.alert
     if snapshot.is_by_replicas:
         return None
     if not alert.firing:

@@ -136,7 +136,8 @@ class Reconciler:
             replies.answer_step(step_result, durable=state.is_recorded)
             replies.report()
 
-        hold_zero, confirm = functools.partial(self._hold_zero, state), self._build_confirmation(state, steps)
+        hold_zero = functools.partial(self._hold_zero, state)
+        confirm = self._build_confirmation(state, steps)
         result = await self._executor.execute(Plan(tuple(steps)), handle_result, hold_zero, confirm=confirm)
         replies.answer_rest(durable=state.is_recorded)
         replies.report()
@@ -241,7 +242,9 @@ class Reconciler:
             # The rollback ends in memory first, so that work for the new revision waits for no write about the old one.
             state.end_rollback()
             track_rollback(state, observed)
-        request, record, canary = state.request, find_record(state, observed), observed.canary
+        request = state.request
+        record = find_record(state, observed)
+        canary = observed.canary
         if request is None or record is None:
             return self._snapshots.add_state(observed, state)
         if record.is_open_for(dry_run=request.dry_run):
@@ -321,7 +324,8 @@ class Reconciler:
         count = snapshot.drift.corrections
         for one in result.steps:
             if isinstance(one.step, SetRouteToZero) and one.error is None:
-                raised, count = statuses[one.step.patch.route], count + 1
+                raised = statuses[one.step.patch.route]
+                count = count + 1
                 self._observer.drift_corrected(state.ref, raised, self._find_drift_source(raised), count)
 
     def _find_drift_source(self, raised: RouteStatus) -> WeightDrift | None:

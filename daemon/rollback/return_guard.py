@@ -50,10 +50,13 @@ class ReturnGuard:
             return
         self._recover_pause(canary)
         self._end_outdated_pauses(canary)
-        last, state = self._find_earlier_rollback(canary), self._states.get(ref)
+        last = self._find_earlier_rollback(canary)
+        state = self._states.get(ref)
         active = state.request if state is not None else None
-        workload, revisions = self._store.workload(canary), self._store.revisions(ref)
-        records, stable = self._store.records(ref), self._store.stable_workload(canary)
+        workload = self._store.workload(canary)
+        revisions = self._store.revisions(ref)
+        records = self._store.records(ref)
+        stable = self._store.stable_workload(canary)
         inherited, reason = succession.find_inheritance(canary, workload, records, revisions)
         inherited = inherited or returned_revision.find_renamed(canary, workload, stable, records, revisions)
         is_held = active and not succession.is_for_other_release(active, canary)

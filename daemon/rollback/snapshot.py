@@ -84,20 +84,26 @@ class SnapshotBuilder:
 
     def build(self, ref: CanaryRef, state: ReconcileState) -> CanarySnapshot:
         """The snapshot that the next pass would have. ``state`` does not change."""
-        observed, tracked = self.observe(ref), copy.copy(state)
+        observed = self.observe(ref)
+        tracked = copy.copy(state)
         rollback_tracking.track_rollback(tracked, observed)
         return self.add_state(observed, tracked)
 
     def observe(self, ref: CanaryRef) -> CanarySnapshot:
         """The part of the snapshot that comes from the cluster."""
-        now, canary, records = self._clock.now(), self._store.canary(ref), self._store.records(ref)
+        now = self._clock.now()
+        canary = self._store.canary(ref)
+        records = self._store.records(ref)
         if canary is None:
             return CanarySnapshot(
                 now, None, None, (), routes_known=False, records=records, dry_run=self._dry_run, limits=self._limits
             )
-        unread, promotion = self._store.unread_paths(canary), self._find_promotion(canary)
-        revisions, workload = self._store.revisions(ref), self._store.workload(canary)
-        current, stable = find_current(revisions, canary), self._store.reachable_stable(canary)
+        unread = self._store.unread_paths(canary)
+        promotion = self._find_promotion(canary)
+        revisions = self._store.revisions(ref)
+        workload = self._store.workload(canary)
+        current = find_current(revisions, canary)
+        stable = self._store.reachable_stable(canary)
         routes = self.route_statuses(canary)
         is_revertible = can_revert(canary, workload if canary.has_controller else stable, revisions)
         return CanarySnapshot(
@@ -144,7 +150,8 @@ class SnapshotBuilder:
 
     def add_state(self, observed: CanarySnapshot, state: ReconcileState) -> CanarySnapshot:
         """Adds what this replica remembers. ``track_rollback`` has updated ``state`` with the observation."""
-        rollback, record = state.rollback, rollback_tracking.find_record(state, observed)
+        rollback = state.rollback
+        record = rollback_tracking.find_record(state, observed)
         alerts = AlertFacts(frozenset(state.resolved), tuple(state.pending_alert_pauses.values()))
         checksum = _checksum(state.request, observed.canary)
         read_error = self._find_read_problem(state.ref, record) if observed.canary is None else ""
@@ -231,7 +238,9 @@ class SnapshotBuilder:
         Nothing returns that the owner has withdrawn since. Mirrors return only to route objects that have consent,
         because a mirror adds requests to the canary.
         """
-        backends, ended, found = canary.backends, self.find_rules_for_all(canary).difference(owed), []
+        backends = canary.backends
+        ended = self.find_rules_for_all(canary).difference(owed)
+        found = []
         for route in self._store.replaced_routes(originals):
             if route.services.isdisjoint(backends.of_both_versions.services):
                 continue  # another service or canary has an object of this name now
@@ -279,7 +288,8 @@ class SnapshotBuilder:
 
     def limit(self, canary: Canary, state: ReconcileState | None = None) -> TrafficLimit:
         """How much traffic the canary may have now (invariant 18). ``state`` knows a rollback before its record."""
-        workload, stable = self._store.workload(canary), self._store.reachable_stable(canary)
+        workload = self._store.workload(canary)
+        stable = self._store.reachable_stable(canary)
         differs = workload is not None and (stable is None or is_new_version(workload, stable))
         current = find_current(self._store.revisions(canary.ref), canary)
         lacks_pods = canary.phase is CanaryPhase.SUCCEEDED or (workload is not None and not workload.can_serve)
@@ -397,7 +407,8 @@ class SnapshotBuilder:
         """Whether a new revision, or another analysis of the same one, has ended the rollback."""
         if canary is None:
             return False
-        workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
+        workload = self._store.workload(canary)
+        stable = self._store.stable_workload(canary)
         return succession.is_replaced(request, canary, workload, stable, self._limits.clock_tolerance)
 
     def next_record_name(self, canary: Canary, *, dry_run: bool) -> str:

@@ -63,7 +63,8 @@ class WorkQueue:
         try:
             while True:
                 self._wakeup.clear()
-                batch, self._pending_alerts = self._pending_alerts, []
+                batch = self._pending_alerts
+                self._pending_alerts = []
                 requeue_after = await self._run_pass(batch)
                 if not await self._wait(requeue_after):
                     return

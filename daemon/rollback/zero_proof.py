@@ -78,7 +78,8 @@ def describe_paths_to_pods(store: Store, canary: Canary, statuses: Sequence[Rout
 
 def _list_shared_parents(store: Store, canary: Canary) -> list[str]:
     """Callers without a proxy ignore the route of a Service, and so does Linkerd if it has a ServiceProfile."""
-    workload, services = store.workload(canary), store.services(canary.workload_namespace)
+    workload = store.workload(canary)
+    services = store.services(canary.workload_namespace)
     if workload is None or workload.name == canary.stable_workload:
         return []
     names = {
@@ -203,7 +204,8 @@ class ZeroProver:
     async def _prove(self, ref: CanaryRef, canary: Canary, state: ReconcileState) -> None:
         await self._update_zero_since(state)
         canary = self._store.canary(ref) or canary
-        since, seconds = _zero(state).since, self._seconds_at_zero(state)
+        since = _zero(state).since
+        seconds = self._seconds_at_zero(state)
         if seconds is None or seconds < self._timing.window:
             return
         shared = describe_paths_to_pods(self._store, canary, self._snapshots.route_statuses(canary))

@@ -99,7 +99,8 @@ class FakeKubelet:
     async def stop(self) -> None:
         if self._running is None:
             return
-        running, self._running = self._running, None
+        running = self._running
+        self._running = None
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
         if not running.cancelled() and (failure := running.exception()) is not None:
@@ -179,7 +180,8 @@ class FakeKubelet:
             if pods.complete:
                 # The old pods keep running. Only the start time of the rollout changes.
                 self._pods[uid] = _Pods(pods.template, pods.count, self._now())
-            since, complete = self._pods[uid].since, False
+            since = self._pods[uid].since
+            complete = False
         else:
             ready = replicas - new_broken
             counts = {"replicas": replicas, "updated": replicas, "ready": ready}
@@ -271,8 +273,10 @@ class RevisionHistory:
         self._api = api
 
     async def record(self, body: Json) -> None:
-        metadata, template = body["metadata"], body["spec"]["template"]
-        namespace, name = metadata["namespace"], metadata["name"]
+        metadata = body["metadata"]
+        template = body["spec"]["template"]
+        namespace = metadata["namespace"]
+        name = metadata["name"]
         path = object_path("apps", "v1", namespace, "replicasets")
         replica_sets = [
             one for one in (await self._api.get(path)).get("items") or () if _is_owned(one, metadata["uid"])
@@ -300,7 +304,8 @@ class RevisionHistory:
 
 
 def _replica_set(body: Json, number: int) -> Json:
-    metadata, template = body["metadata"], copy.deepcopy(body["spec"]["template"])
+    metadata = body["metadata"]
+    template = copy.deepcopy(body["spec"]["template"])
     digest = revision_hash(template)
     template.setdefault("metadata", {}).setdefault("labels", {})[HASH] = digest
     selector = copy.deepcopy(body["spec"]["selector"])

@@ -137,7 +137,8 @@ class FileSecret:
             if version != self._version:
                 value = self.path.read_text("utf-8-sig").strip()
                 if self._is_valid(value):
-                    self._value, self._version = value, version
+                    self._value = value
+                    self._version = version
         except OSError, UnicodeDecodeError:
             return self._value
         return self._value

@@ -8,7 +8,8 @@ import yaml
 from daemon.settings import Settings, parse
 from daemon.settings.fields import SelectorOptions
 
-CONFIG_MAP, KEY = "pullback-settings", "pullback.yaml"
+CONFIG_MAP = "pullback-settings"
+KEY = "pullback.yaml"
 
 _SHARED: dict[str, Any] = {
     **dict.fromkeys(("policy", "correlation", "detection", "rollback", "cleanup", "lease"), True),

@@ -94,7 +94,8 @@ class _LineLimiter:
             self._suppressed += 1
             return None
         self._logged_kinds.add(kind)
-        suppressed, self._suppressed = self._suppressed, 0
+        suppressed = self._suppressed
+        self._suppressed = 0
         return suppressed
 
 
@@ -184,7 +185,8 @@ class Logs(Observer):
             )  # fmt: skip
 
     def phase_changed(self, before: Rollback | None, after: Rollback) -> None:
-        timeline, started_at = after.timeline, after.started_at
+        timeline = after.timeline
+        started_at = after.started_at
         times = (("zeroed", timeline.zeroed_at), ("proved", timeline.proved_at), ("completed", timeline.completed_at))
         durations = {
             f"seconds_to_{phase}": round((time - started_at).total_seconds(), 4)

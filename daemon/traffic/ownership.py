@@ -191,13 +191,15 @@ def refuse_route_change(backends: CanaryBackends, before: Route, after: Route, g
     """
     before_rules, after_rules = ({_key(rule): rule for rule in route.rules} for route in (before, after))
     for key in {**before_rules, **after_rules}:
-        old, new = before_rules.get(key), after_rules.get(key)
+        old = before_rules.get(key)
+        new = after_rules.get(key)
         if old == new:
             continue
         if foreign := [one for one in _changed_entries(old, new) if not _is_own(one, key, backends)]:
             name = foreign[0].backend or "a backend that is not a Service"
             return f"{key[0]} of {before.ref} would change requests of {name}, which is not part of this canary"
-        added, removed = _mirrors(new) - _mirrors(old), _mirrors(old) - _mirrors(new)
+        added = _mirrors(new) - _mirrors(old)
+        removed = _mirrors(old) - _mirrors(new)
         if any(role_of(backend, backends) is not Role.CANARY for backend, _ in (*added, *removed)):
             return f"{key[0]} of {before.ref} would change a mirror to a backend that is not part of this canary"
         own = before.ref.namespace == backends.namespace

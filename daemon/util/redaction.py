@@ -200,7 +200,8 @@ def hide_private_keys(lines: list[str], *, headless: bool) -> list[str]:
     index = 0
     while index < len(rest):
         line = rest[index]
-        begin, end = _BEGIN.search(line), _END.search(line)
+        begin = _BEGIN.search(line)
+        end = _END.search(line)
         if end and (begin is None or end.start() < begin.start()):
             # Handles all ends before the first beginning together. One search for each would take quadratic time.
             before = len(line) if begin is None else begin.start()

@@ -104,7 +104,8 @@ def _result_document(reading: CanaryReading, canary: dict[str, Any]) -> dict[str
 
 
 def _format_result(result: dict[str, Any]) -> str:
-    approval, required = result["approval"], result["approvals"]
+    approval = result["approval"]
+    required = result["approvals"]
     description = text.to_single_line(messages.describe_approval(approval))
     lines = [f"{result['namespace']}/{result['name']} approved: {description}"]
     if required is not None and required > len(approval["by"]):

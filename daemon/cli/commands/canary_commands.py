@@ -168,11 +168,14 @@ async def _let_through(
     scope = await cluster.limit_to_permitted(settings, client, canary.ref.namespace)
     reading = await cluster.read_canary_status(scope, client, canary.ref)
     await seen_version.require_in(reading.status, client, revision, Intent("resume", person.reason))
-    store, canary = reading.view.store, reading.status.canary
-    freeze, state = store.freeze(canary.ref.namespace), canary.freeze
+    store = reading.view.store
+    canary = reading.status.canary
+    freeze = store.freeze(canary.ref.namespace)
+    state = canary.freeze
     if freeze is None or state is None or not (state.holds or state.is_stable_replaced):
         return canary, False
-    by, reason = annotations.limit_text(person.by), annotations.limit_text(person.reason)
+    by = annotations.limit_text(person.by)
+    reason = annotations.limit_text(person.reason)
     await store.put_answer(writer.add_passage(freeze, canary.ref.name, freezes.let_through(canary, state, by, reason)))
     return store.canary(canary.ref) or canary, True
 
@@ -257,7 +260,8 @@ async def _wake_frozen_controller(
 ) -> None:
     """A full promotion waits until Flagger has noticed the version, and a freeze suspends Flagger."""
     status = (await cluster.read_canary_status(settings, client, ref)).status
-    canary, freeze = status.canary, status.canary.freeze
+    canary = status.canary
+    freeze = status.canary.freeze
     if freeze and freeze.waits and canary.is_resting and is_deployed(revision, canary, status.deployed):
         await _let_through(settings, client, canary, Passage(await cluster.read_user(client), reason), revision)
 
@@ -274,7 +278,8 @@ async def _promote(
             user_actions.require_gates(reading.status.canary, allow_manual=True)
             await seen_version.require_in(reading.status, client, revision)
             analysed = user_actions.require_analysis(reading.status, revision)
-            canary, changes = reading.status.canary, plan_advance(reading.status, weight, analysed, user)
+            canary = reading.status.canary
+            changes = plan_advance(reading.status, weight, analysed, user)
             # After a conflict, the request is still for the version of the first attempt.
             revision = reading.status.deployed_release
             if not canary.has_controller:
@@ -292,7 +297,9 @@ async def _promote(
 
 def plan_advance(status: CanaryStatus, weight: float, revision: str, user: str) -> dict[str, str | None]:
     """The annotations to write. Raises PullbackError if the weight would not rise."""
-    canary, current, next_weight = status.canary, status.weight, _next_weight(status)
+    canary = status.canary
+    current = status.weight
+    next_weight = _next_weight(status)
     if current is None:
         raise errors.PullbackError(f"{canary.ref}: the weight on its routes is unknown")
     if not exceeds(weight, current):
@@ -344,7 +351,8 @@ def _describe_promotion(reading: CanaryReading, canary: dict[str, Any]) -> dict[
 
 
 def _format_advance(document: dict[str, Any]) -> str:
-    advance, next_weight = document["advance"], document["next"]
+    advance = document["advance"]
+    next_weight = document["next"]
     unchanged = "" if document["changed"] else " (unchanged)"
     following = "" if next_weight is None else f", next weight {next_weight:g}%"
     criteria = ", ".join(document["criteria"]) or "none"

@@ -62,7 +62,8 @@ def run_demo(options: argparse.Namespace) -> int:
 
 # -- connecting Pullback, and testing the setup
 
-_SECRETS, _KEY = Resource("", "v1", "secrets", "Secret"), "secret"
+_SECRETS = Resource("", "v1", "secrets", "Secret")
+_KEY = "secret"
 _HEADER = """\
 # spec.analysis.webhooks of every Canary in namespace {namespace}.
 # The credentials are valid for this namespace only. Everybody who can read the Canary can read them.

@@ -159,10 +159,12 @@ def run_plan(options: argparse.Namespace) -> int:
     ref = arguments.read_canary_ref(options, settings)
     view, is_complete = asyncio.run(_read_permitted(settings, ref))
     canary = cluster.require_canary(view, ref)
-    snapshot, controller = view.snapshots.observe(canary.ref), controller_of(canary)
+    snapshot = view.snapshots.observe(canary.ref)
+    controller = controller_of(canary)
     if refusal := preconditions.check_stable_ready(snapshot):
         raise errors.PullbackError(f"{ref}: {refusal.detail}")
-    routes, name = snapshot.routes, f"{canary.object_kind.kind} {canary.object_ref}"
+    routes = snapshot.routes
+    name = f"{canary.object_kind.kind} {canary.object_ref}"
     unread = "" if snapshot.receives_no_traffic else snapshot.traffic.unread_paths
     stops = messages.stop_commands(canary, unread)
     document: list[dict[str, Any]] = [

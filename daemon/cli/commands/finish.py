@@ -86,7 +86,8 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
     """Raises PullbackError if the release cannot be finished."""
     async with cluster.connect(settings) as client:
         progress = await _read_progress(settings, client, ref)
-    canary, scene = progress.canary, progress.scene
+    canary = progress.canary
+    scene = progress.scene
     if canary.has_controller:
         raise errors.PullbackError(f"{ref}: {canary.controller} controls this canary and finishes its releases")
     if canary.is_by_replicas:
@@ -131,7 +132,9 @@ def _runs_same_version(progress: FinishProgress) -> bool:
 
 
 async def _execute(settings: Settings, progress: FinishProgress, wait: float) -> FinishProgress:
-    canary, stable, seen = progress.canary, progress.scene.stable, progress.scene.workload
+    canary = progress.canary
+    stable = progress.scene.stable
+    seen = progress.scene.workload
     async with cluster.connect(settings) as client:
         if stable is not None and seen is not None and not _runs_same_version(progress):
             route = ROUTE_KINDS[canary.object_kind.kind].resources[0]
@@ -183,7 +186,8 @@ def _describe_pods(progress: FinishProgress) -> str:
 
 
 def _format_question(progress: FinishProgress) -> str:
-    workload, stable = progress.scene.workload, progress.scene.stable
+    workload = progress.scene.workload
+    stable = progress.scene.stable
     assert workload is not None  # noqa: S101 - ``_check`` requires both
     assert stable is not None  # noqa: S101
     return (
@@ -196,7 +200,8 @@ def _format_question(progress: FinishProgress) -> str:
 
 
 def _result_document(progress: FinishProgress) -> dict[str, Any]:
-    stable, workload = progress.scene.stable, progress.scene.workload
+    stable = progress.scene.stable
+    workload = progress.scene.workload
     return {
         "namespace": progress.canary.ref.namespace, "name": progress.canary.ref.name,
         "revision": progress.canary.revision, "finished": progress.is_finished,

@@ -176,7 +176,8 @@ async def _describe_undoing(git: FieldOwners, store: Store, canary: Canary) -> s
 
 async def _await_daemon(settings: Settings, client: KubernetesClient, result: _Result) -> list[str]:
     """Waits until the daemon knows what each version has. Returns the namespaces for which that has not happened."""
-    doubt, pending = await read_doubt(settings, client), sorted(result.namespaces)
+    doubt = await read_doubt(settings, client)
+    pending = sorted(result.namespaces)
     with contextlib.suppress(TimeoutError, errors.ExternalError):
         async with asyncio.timeout(_DOUBT_SECONDS if doubt else _DAEMON_SECONDS):
             while pending:

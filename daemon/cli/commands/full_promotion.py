@@ -85,7 +85,8 @@ class FullPromotion:
 
     def _awaits_name(self, reading: CanaryReading) -> bool:
         """Flagger notices a deployment only at its next interval, and names the previous version until then."""
-        canary, store = reading.status.canary, reading.view.store
+        canary = reading.status.canary
+        store = reading.view.store
         workload = store.workload(canary)
         if workload is None or not controller_of(canary).traits.polls_gates:
             return False
@@ -96,7 +97,8 @@ class FullPromotion:
         return is_unnoticed or reading.status.succeeded or canary.phase is CanaryPhase.WAITING
 
     async def _is_restarted(self, reading: CanaryReading) -> bool:
-        canary, store = reading.status.canary, reading.view.store
+        canary = reading.status.canary
+        store = reading.view.store
         workload = store.workload(canary)
         named = next((record for record in store.revisions(self.ref) if record.revision == self.revision), None)
         if not controller_of(canary).traits.copies_to_stable or named is None or workload is None:
@@ -112,8 +114,10 @@ class FullPromotion:
 
     async def approve(self) -> int:
         """Adds the approval of this person if the stage driver needs it. Returns how many others must approve."""
-        user, now = await cluster.read_user(self.client), self.client.clock.now()
-        tolerance, missing = self.settings.correlation.clock_tolerance, 0
+        user = await cluster.read_user(self.client)
+        now = self.client.clock.now()
+        tolerance = self.settings.correlation.clock_tolerance
+        missing = 0
 
         async def plan() -> AnnotationChange:
             nonlocal missing
@@ -137,7 +141,8 @@ class FullPromotion:
         await self._restore_analysis(canary)
 
     async def _skip_analysis(self) -> Canary:
-        user, now = await cluster.read_user(self.client), self.client.clock.now()
+        user = await cluster.read_user(self.client)
+        now = self.client.clock.now()
         reading, progress = await self.wait()
         canary = reading.status.canary
         if progress is Progress.PROMOTED:

@@ -119,7 +119,8 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
         raise MissingError(fleet.plans[0].missing)
     for warning in protect_report.list_warnings(fleet.plans):
         terminal.print_warning(warning)
-    installation, urls = fleet.installation, [str(one) for one in (fleet.alertmanager, fleet.prometheus) if one]
+    installation = fleet.installation
+    urls = [str(one) for one in (fleet.alertmanager, fleet.prometheus) if one]
     for one in await mutual_tls.examine(installation.settings, installation.client, fleet.store, canaries, urls):
         terminal.print_warning(f"{one.observed}; {one.fix}")
     await gitops.warn_about_setup(installation.settings, installation.client, fleet.store, canaries)
@@ -167,7 +168,8 @@ async def _read_fleet(
     # First, so that a canary that is created and protected meanwhile does not seem deleted.
     additions = await Additions.read(installation.client, str(installation))
     refused: list[Resource] = []
-    settings, client = installation.settings, installation.client
+    settings = installation.settings
+    client = installation.client
     view = await cluster.read_cluster(settings, client, about=NO_CANARY, on_refusal=refused.append)
     unreadable = {one.namespace for one in view.unreadable.all()}
     known = set() if selection.name or refused else installation.protected | additions.canaries

@@ -226,7 +226,8 @@ async def _roll_back_canary(settings: Settings, ref: CanaryRef) -> None:
         canary = view.store.canary(ref)
         if canary is None or canary.is_removed or all(one.at_zero for one in view.snapshots.route_statuses(canary)):
             return
-        workload, stable = view.store.workload(canary), view.store.stable_workload(canary)
+        workload = view.store.workload(canary)
+        stable = view.store.stable_workload(canary)
         if workload is not None and stable is not None and workload.has_version_of(stable):
             return  # the canary is the undo of people (invariant 20)
     await rollback_commands.start_rollback(
@@ -245,7 +246,8 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason:
             begun = await reverter.begin(plan.canary, plan.state, plan.choice, user, reason)
             done = dataclasses.replace(begun.restoration, sharers=plan.restoration.sharers)
             plan = dataclasses.replace(plan, restoration=done)
-        started_at, step = clock.now(), await reverter.advance(plan.canary)
+        started_at = clock.now()
+        step = await reverter.advance(plan.canary)
         if wait > 0 and not isinstance(step, revert_steps.Finished | revert_steps.Failed):
             with ProgressLine(_describe_step(step)) as progress:
                 try:
@@ -286,7 +288,8 @@ async def _return_to_primary(
 
     After a failed promotion, Flagger leaves them at the pods of the target.
     """
-    reverts, loop = _build_client(client), asyncio.get_running_loop()
+    reverts = _build_client(client)
+    loop = asyncio.get_running_loop()
     deadline = loop.time() + wait
     await reverts.restore_stable(canary, (await reverts.read(canary)).workload.all_images)
     with ProgressLine(f"Deploying the reverted version to {canary.stable_workload}") as progress:
@@ -334,8 +337,11 @@ def _result_document(
 
 
 def _format_question(plan: PlannedRevert, choice: ChosenVersion) -> str:
-    workload, canary, template = plan.state.workload, plan.canary, choice.template
-    name, config_maps = text.to_single_line(choice.name), [f"  {line}" for line in plan.restoration.describe()]
+    workload = plan.state.workload
+    canary = plan.canary
+    template = choice.template
+    name = text.to_single_line(choice.name)
+    config_maps = [f"  {line}" for line in plan.restoration.describe()]
     deployed = add_suffix(_format_images(workload.all_images), canary.configuration.find(canary.release))
     restart = " with a restart" if choice.restarts else ""
     if choice.is_deployed:

@@ -198,7 +198,8 @@ async def _release(
         if wait > 0:
             rollback = await _wait_until(client, rollback, wait, lambda one: one.is_finished)
         after = await cluster.read_cluster(settings, client, about=ref) if wait > 0 else before
-    snapshot, left = after.snapshots.observe(after.store.find_ref(ref)), _list_replaced(after, rollback)
+    snapshot = after.snapshots.observe(after.store.find_ref(ref))
+    left = _list_replaced(after, rollback)
     canary = snapshot.canary
     return rollback, {
         "namespace": rollback.namespace, "name": rollback.canary.name, "record": rollback.name,
@@ -217,7 +218,8 @@ async def _release(
 
 def _list_replaced(view: ClusterView, rollback: Rollback) -> list[str]:
     """The fields of routes that still have the values of the rollback."""
-    canary, by_field = view.store.canary(view.store.find_ref(rollback.canary)), defaultdict(list)
+    canary = view.store.canary(view.store.find_ref(rollback.canary))
+    by_field = defaultdict(list)
     for one in rollback.originals:
         by_field[f"{one.route} {one.section}[{one.rule}] {one.field}"].append(one)
     return [name for name, values in by_field.items() if canary and view.snapshots.plan_restorations(canary, values)]

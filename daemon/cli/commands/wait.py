@@ -81,7 +81,8 @@ def run_wait(options: argparse.Namespace) -> int:
     ref = arguments.read_canary_ref(options, settings)
     gate = pipeline_gate.GATES.get(options.gate)
     result, detail, record = asyncio.run(_wait(settings, ref, options.timeout, gate))
-    rows, interruptions = list_rows(record), interruptions_document(record)
+    rows = list_rows(record)
+    interruptions = interruptions_document(record)
     document = {"namespace": ref.namespace, "name": ref.name, "result": result.value, "detail": detail}
     sections = f"{ref} {result}: {detail}", _format_interruptions(interruptions), format_comparison(rows).rstrip()
     table = "\n\n".join(filter(None, sections))
@@ -114,10 +115,18 @@ class _Release:
     def __init__(
         self, settings: Settings, client: KubernetesClient, ref: CanaryRef, timeout: float, gate: WebhookType | None
     ) -> None:
-        self._settings, self._client, self._ref, self._timeout, self._gate = settings, client, ref, timeout, gate
+        self._settings = settings
+        self._client = client
+        self._ref = ref
+        self._timeout = timeout
+        self._gate = gate
         self._started = asyncio.get_running_loop().time()
-        self._template, self._printed, self._awaited, self._assurance = "", "", "", ""
-        self._has_started, self._is_running = False, False
+        self._template = ""
+        self._printed = ""
+        self._awaited = ""
+        self._assurance = ""
+        self._has_started = False
+        self._is_running = False
         self._failed_after: float | None = None
         self._namespaces: set[str] = set()
 
@@ -185,7 +194,8 @@ class _Release:
 
     async def _find_end(self, reading: _Reading) -> _Outcome | None:
         view, canary, _, record, health = reading
-        waited, timeout = self._waited, self._timeout
+        waited = self._waited
+        timeout = self._timeout
         self._has_started |= canary.is_releasing
         is_settled = _is_noticed(canary, waited) or waited >= timeout
         is_current = self._has_started or is_settled or not canary.config_hash
@@ -248,7 +258,8 @@ def _describe_protection(health: CanaryHealth) -> str:
 
 
 def _lacks_reason(view: ClusterView, canary: Canary) -> bool:
-    records, rollbacks = view.store.revisions(canary.ref), view.store.records(canary.ref)
+    records = view.store.revisions(canary.ref)
+    rollbacks = view.store.records(canary.ref)
     return evaluation.has_unrecorded_failure(canary, records, rollbacks, view.clock.now())
 
 
@@ -278,7 +289,8 @@ def _find_result(
     record = revisions.find_by_template(records, template)
     is_back = revisions.is_back_at_stable(canary, records)
     is_recorded = record is not None and record.revision == canary.revision
-    workload, stable = view.store.workload(canary), view.store.stable_workload(canary)
+    workload = view.store.workload(canary)
+    stable = view.store.stable_workload(canary)
     is_deployed = workload is not None and workload.has_images_of(stable or workload)
     if is_back and (is_recorded or (is_deployed and is_settled)):
         return Result.UNCHANGED, "the workload has the stable version again"

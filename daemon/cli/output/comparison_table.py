@@ -13,7 +13,8 @@ def format_comparison(rows: Sequence[Mapping[str, Any]]) -> str:
     lines = []
     for row in rows:
         for side in ("canary", "stable"):
-            answers, mean = row[side], row[side]["meanMilliseconds"]
+            answers = row[side]
+            mean = row[side]["meanMilliseconds"]
             statuses = ", ".join(f"{one['requests']:,} with {one['status']}" for one in answers["statuses"])
             time = None if mean is None else f"{mean:,.0f} ms"
             cells = row["endpoint"] or "(all)", side, f"{answers['requests']:,}", time, statuses

@@ -12,7 +12,9 @@ from daemon.util.parsing import text
 from daemon.util.parsing.lenient import at
 
 _EMPTY = "no rollbacks"
-_MIN_WIDTH_FOR_VERSIONS, _MAX_VERSION_WIDTH, _MIN_REASON_WIDTH = 100, 20, 40
+_MIN_WIDTH_FOR_VERSIONS = 100
+_MAX_VERSION_WIDTH = 20
+_MIN_REASON_WIDTH = 40
 _WIDE = {
     "RECEIVED (UTC)": "received",
     "CANARY": "canary",

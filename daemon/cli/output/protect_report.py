@@ -13,7 +13,8 @@ from daemon.setup.protect.changes import Change
 from daemon.setup.protect.fleet import Fleet
 from daemon.util.parsing.text import abridge
 
-_WIDTH, _SHOWN_NAMES = 120, 3
+_WIDTH = 120
+_SHOWN_NAMES = 3
 _COLUMNS = {"CANARY": "canary", "CONTROLLER": "controller", "PROTECTED BY": "signals", "NOTIFIES": "recipients"}
 
 
@@ -57,14 +58,16 @@ def describe_one(fleet: Fleet) -> str:
     (one,) = fleet.plans
     if one.missing:
         return "\n".join([*_describe_coverage(one), f"{one.canary.ref} is not protected: {one.missing}"])
-    event, caveat = one.reaction.event, one.reaction.caveat
+    event = one.reaction.event
+    caveat = one.reaction.caveat
     lines = [f"{event} notifies {_name_recipients(fleet, one)}.", one.describe_signals(), *_describe_coverage(one)]
     lines += _describe_probes(one)
     return "\n".join([*lines, *_describe_alert_names(fleet), *one.limits, f"{one.canary.ref} is protected{caveat}"])
 
 
 def _describe_probes(plan: CanaryPlan) -> list[str]:
-    probes, canary = plan.probes or plan.canary.probes, plan.canary
+    probes = plan.probes or plan.canary.probes
+    canary = plan.canary
     if not probes or canary.analysis_lookback == math.inf:
         return []
     if canary.has_gates or canary.is_promoted_without_users:

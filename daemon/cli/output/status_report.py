@@ -171,7 +171,8 @@ def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, 
 
 def _format_step(row: CanaryRow, width: int) -> list[str]:
     """A command is never shortened, because people copy it."""
-    step, command = row.health.next_step, row.health.command
+    step = row.health.next_step
+    command = row.health.command
     if not command:
         return [terminal.fit_to_width(f"  next: {step}", width)]
     line = f"  next: {step.removesuffix('.')}: {command}"
@@ -215,7 +216,8 @@ def format_age(now: datetime.datetime, since: datetime.datetime | None) -> str:
 
 def format_document(document: dict[str, Any], *, with_table: bool) -> str:
     """With the table, only canaries with a release or a problem have details."""
-    canaries, rollbacks = document["canaries"], document["rollbacks"]
+    canaries = document["canaries"]
+    rollbacks = document["rollbacks"]
     sections = [
         _format_canaries(canaries) if with_table else "",
         *(_format_canary(one) for one in canaries if not with_table or _has_details(one)),
@@ -240,7 +242,8 @@ def _has_details(canary: dict[str, Any]) -> bool:
 def _format_canaries(canaries: list[dict[str, Any]]) -> str:
     rows = []
     for one in canaries:
-        gate, stage = one["gates"].get("confirm-traffic-increase"), one["stage"]
+        gate = one["gates"].get("confirm-traffic-increase")
+        stage = one["stage"]
         rows.append(one | {
             "gate": None if gate is None else "open" if gate["open"] else gate["reason"],
             "weight": describe_weight(one),
@@ -258,7 +261,8 @@ def _format_canaries(canaries: list[dict[str, Any]]) -> str:
 
 def _format_canary(canary: dict[str, Any]) -> str:
     """Its state and weight, why, what it waits for, and what to do next."""
-    name, revision = f"{canary['namespace']}/{canary['name']}", canary["revision"]
+    name = f"{canary['namespace']}/{canary['name']}"
+    revision = canary["revision"]
     version = versions.describe_revision(canary["versionName"] or "", revision) if revision else "no revision"
     rows = [
         *_describe_health(canary),

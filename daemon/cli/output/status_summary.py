@@ -18,7 +18,9 @@ _Row = tuple[str, str]
 _HEIGHT = 23
 """A terminal of 24 lines also shows the next prompt."""
 _INDENT = len("  protection  ")
-_MAX_CHANGES, _MAX_PROBLEMS, _MAX_ROW_LINES = 4, 3, 6
+_MAX_CHANGES = 4
+_MAX_PROBLEMS = 3
+_MAX_ROW_LINES = 6
 _TROUBLE = frozenset(
     {HealthState.ACTION_REQUIRED, HealthState.ROLLING_BACK, HealthState.ROLLED_BACK, HealthState.BLOCKED}
 )
@@ -35,7 +37,8 @@ def format_summaries(document: _Json, width: int, taken: int = 0) -> str:
 
 def format_all(document: _Json, width: int) -> str:
     """Every canary and rollback in a table, and a summary of each canary with a release or a problem."""
-    canaries, rollbacks = document["canaries"], document["rollbacks"]
+    canaries = document["canaries"]
+    rollbacks = document["rollbacks"]
     rows = [
         one | {"canary": _ref(one), "weight": status_report.describe_weight(one), "state": _state(one)}
         for one in canaries
@@ -73,7 +76,8 @@ def _own(rollbacks: Sequence[_Json], canary: _Json) -> list[_Json]:
 
 
 def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int, height: int) -> str:
-    health, own = canary["health"], _own(rollbacks, canary)
+    health = canary["health"]
+    own = _own(rollbacks, canary)
     version = f" {_name_version(canary)}" if canary["version"] and not _is_idle(canary) else ""
     title = terminal.wrap_words(f"{_ref(canary)}{version}: {status_report.describe_state(health)}", width)
     rows = [
@@ -131,7 +135,8 @@ def _list_problems(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[str]:
 
 
 def _describe_release(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[_Row]:
-    health, verdict = canary["health"], canary["verdict"]
+    health = canary["health"]
+    verdict = canary["verdict"]
     if canary["revision"] and not _is_idle(canary):
         version = versions.describe_revision(_name_version(canary), canary["revision"])
         weight = f" at {canary['weight']:g}%" if canary["isWeightKnown"] else ""
@@ -189,7 +194,8 @@ def _fit(rows: Sequence[_Row], width: int, height: int) -> list[str]:
     """Shortens all long texts equally. If that is not enough, the last lines are left out."""
     lines: list[str] = []
     for most in range(_MAX_ROW_LINES, 0, -1):
-        lines, last = [], ""
+        lines = []
+        last = ""
         for label, content in rows:
             for line in _wrap(
                 label, text.to_single_line(content), max(20, width - _INDENT), most + (label in {"why", "changed"})

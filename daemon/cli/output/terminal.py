@@ -151,12 +151,15 @@ def fit_to_width(line: str, columns: int) -> str:
 
 def wrap(line: str, columns: int) -> list[str]:
     """The rows that a line takes on a terminal of this width."""
-    rows, row, width = [], "", 0
+    rows = []
+    row = ""
+    width = 0
     for character in line.expandtabs():
         width += measure(character)
         if width > columns:
             rows.append(row)
-            row, width = "", measure(character)
+            row = ""
+            width = measure(character)
         row += character
     return [*rows, row]
 
@@ -204,7 +207,8 @@ def _format_cell(value: Any) -> str:
 _ENTER = "\x1b[?1049h\x1b[?25l\x1b[?7l"
 """Use the alternate screen, hide the cursor, do not wrap lines."""
 _LEAVE = "\x1b[?7h\x1b[?25h\x1b[?1049l"
-_BEGIN_FRAME, _END_FRAME = "\x1b[?2026h\x1b[H", "\x1b[J\x1b[?2026l"
+_BEGIN_FRAME = "\x1b[?2026h\x1b[H"
+_END_FRAME = "\x1b[J\x1b[?2026l"
 """Terminals that support synchronized output show a frame only when it is complete."""
 _END_LINE = "\x1b[K"
 _CLEAR_LINE = "\r\x1b[K"

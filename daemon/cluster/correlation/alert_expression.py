@@ -45,7 +45,10 @@ _MAX_COMPARED_CANARIES = 50
 """With more active canaries, regular expressions do not choose among them, because each one would be compared."""
 _MAX_COST = 5_000
 """Of the search in one expression. One unit takes a few microseconds."""
-_SELECTOR_COST, _COMPILE_COST, _NAMES_COST, _STEPS_PER_UNIT = 25, 300, 5, 500
+_SELECTOR_COST = 25
+_COMPILE_COST = 300
+_NAMES_COST = 5
+_STEPS_PER_UNIT = 500
 
 
 def correlate_alert(
@@ -271,7 +274,9 @@ class _Search:
         )
 
     def _find_by_selector(self, selector: Selector) -> CorrelationResult:
-        reader, stated, patterns = self.index.reader, {}, []
+        reader = self.index.reader
+        stated = {}
+        patterns = []
         self._spend(_SELECTOR_COST + 2 * len(selector.matchers))
         for one in selector.matchers:
             if one.label in self.labels or (self.is_placed and reader.is_namespace(one.label)):
@@ -322,7 +327,8 @@ class _Search:
         active = assumed if self.assumed else self.index.active(result.namespace)
         if not (result.names_nothing and canary_index.is_canary_alert(labels) and active):
             return result
-        fitting, subject = active, self.index.reader.read(labels)
+        fitting = active
+        subject = self.index.reader.read(labels)
         selected = labels.keys() - self.labels.keys()
         if len(active) <= _MAX_COMPARED_CANARIES:
             self._spend(len(active) * len(selected))
@@ -388,7 +394,8 @@ class _Search:
 
     def _selects_other_pods(self, identity: CanaryIdentity, matcher: LabelMatcher, namespace: str) -> bool:
         """Whether a regular expression needs a label that the canary's pods lack, and that other pods have."""
-        label, reader = matcher.label, self.index.reader
+        label = matcher.label
+        reader = self.index.reader
         if matcher.operator != "=~" or reader.kind(label) or not reader.can_describe_pods(label):
             return False
         if read_value(identity.pod_labels, label):
@@ -398,7 +405,8 @@ class _Search:
 
     def _fits(self, identity: CanaryIdentity, matcher: LabelMatcher, *, stable: bool = False) -> bool:
         """Whether a matcher other than an equality can select the canary pods, or the stable ones."""
-        kind, is_negative = self.index.reader.kind(matcher.label), matcher.operator.startswith("!")
+        kind = self.index.reader.kind(matcher.label)
+        is_negative = matcher.operator.startswith("!")
         self._spend(1 if kind is None else _NAMES_COST)
         own = read_value(identity.pod_labels, matcher.label)
         roles = {self.index.reader.role(matcher.label, word) for word in matcher.value.strip("^()$").split("|")}

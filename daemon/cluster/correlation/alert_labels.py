@@ -16,7 +16,9 @@ from daemon.cluster.correlation.versions import UNKNOWN_VALUES, is_reported_by_c
 from daemon.model.alert import LabelNames
 from daemon.monitoring.request_metrics import traefik_names
 
-_DESTINATION, _EXPORTED, _RESOURCE = ("destination_", "dst_"), "exported_", "k8s_"
+_DESTINATION = ("destination_", "dst_")
+_EXPORTED = "exported_"
+_RESOURCE = "k8s_"
 _FALSE = frozenset({"false", "no", "0"})
 _FLAGS = _FALSE | {"true", "yes", "1", "-"}
 """Values of a label ``canary`` that are not a name."""
@@ -177,7 +179,8 @@ class LabelReader:
                            "correlation.infrastructure_namespaces")  # fmt: skip
                 named = {label: kind for label, kind in named.items() if label in self._names.canary[:1]}
             else:
-                namespace, named = reporter, {**named, namespace_label: Kind.OTHER}
+                namespace = reporter
+                named = {**named, namespace_label: Kind.OTHER}
         scope = reporter if refusal else namespace
         # Hosts and backends are unique in the cluster, so a gateway needs no label for their namespace.
         wide_scope = "" if is_trusted and not namespace_label else scope
@@ -270,25 +273,34 @@ def _parse(kind: Kind, label: str, value: str, scope: str, wide_scope: str) -> I
         yield Reference(Kind.BACKEND, label, value, backend, wide_scope)
         if is_traefik:
             return
-    name, pod_hash, position = value, "", None
+    name = value
+    pod_hash = ""
+    position = None
     pod_name = f"{value}-xxxxx" if "replicaset" in label else value
     if kind is Kind.BACKEND and (cluster := _CONTOUR_CLUSTER.fullmatch(value)):
-        name, scope = f"{cluster[1]}-{cluster[2]}", wide_scope
+        name = f"{cluster[1]}-{cluster[2]}"
+        scope = wide_scope
     elif kind is Kind.ROUTE and (cluster := _GATEWAY_CLUSTER.fullmatch(value)):
         if wide_scope in {"", cluster[1]}:
-            name, scope = cluster[2], cluster[1]
+            name = cluster[2]
+            scope = cluster[1]
             route_kind = "HTTPRoute" if value.startswith("http") else "GRPCRoute"
             position = (route_kind, int(cluster[3]), int(cluster[4])) if cluster[4] else None
     elif kind is Kind.ROUTE and (rule := traefik_names.ONLY_BACKEND.fullmatch(value)):
         if wide_scope in {"", rule["namespace"]}:
-            name, scope, position = rule["route"], rule["namespace"], ("IngressRoute", int(rule["rule"]), 0)
+            name = rule["route"]
+            scope = rule["namespace"]
+            position = ("IngressRoute", int(rule["rule"]), 0)
     elif kind is Kind.POD and (pod := _POD.fullmatch(pod_name) or _TRUNCATED_POD.fullmatch(value)):
-        name, pod_hash = pod[1], pod[2] or ""
+        name = pod[1]
+        pod_hash = pod[2] or ""
     elif kind is Kind.HOST:
         authority = value.partition("://")[2 if "://" in value else 0].partition("/")[0].rpartition("|")[2]
-        name, scope = authority.partition(":")[0].rstrip(".").lower(), wide_scope
+        name = authority.partition(":")[0].rstrip(".").lower()
+        scope = wide_scope
     elif kind is Kind.VERSION:
-        name, pod_hash = without_prefix(value), value if label.endswith("pod_template_hash") else ""
+        name = without_prefix(value)
+        pod_hash = value if label.endswith("pod_template_hash") else ""
     elif kind is Kind.SERVICE and "/" in value:
         namespace, _, name = value.rpartition("/")
         scope = namespace if label.startswith(_EXPORTED) and not wide_scope else scope

@@ -210,7 +210,9 @@ class CanaryIndex:
 
     def _is_role(self, reference: Reference, cluster: ClusterNames) -> bool:
         """A Deployment can have the name ``preview``, and ``job="canary"`` can be a synthetic probe."""
-        label, value, namespace = reference.label, reference.value, reference.namespace
+        label = reference.label
+        value = reference.value
+        namespace = reference.namespace
         if self.reader.role(label, value) is None:
             return False
         if value in self.pod_labels.values(namespace, label):
@@ -219,7 +221,9 @@ class CanaryIndex:
         return (is_clear or self.reader.is_role_label(label)) and not cluster.exists(namespace, value)
 
     def _look_up(self, reference: Reference, by_host: HostLookup, cluster: ClusterNames) -> dict[CanaryRef, Side]:
-        kind, namespace, name = reference.kind, reference.namespace, reference.name
+        kind = reference.kind
+        namespace = reference.namespace
+        name = reference.name
         if kind is Kind.CANARY and CanaryRef(namespace, name) in self._identities:
             return dict.fromkeys(self._list_namesakes(CanaryRef(namespace, name)), Side.CANARY)
         if kind is Kind.BACKEND and traefik_ingresses.is_name(reference.value):
@@ -396,7 +400,8 @@ def _add_names(result: CorrelationResult, hits: Sequence[_Hit]) -> CorrelationRe
 
 def _check_side(identity: CanaryIdentity, hits: Sequence[_Hit], clue: Clue | None) -> CorrelationResult | None:
     """The alert must not mean other pods of this release than those of the canary."""
-    ref, running = identity.ref, (identity.pod_hash, identity.stable_pod_hash)
+    ref = identity.ref
+    running = (identity.pod_hash, identity.stable_pod_hash)
     for hit in hits:
         reference = hit.reference
         is_running = any(pod_hash.startswith(reference.pod_hash) for pod_hash in running)

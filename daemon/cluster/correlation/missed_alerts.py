@@ -22,7 +22,8 @@ def build(
     alert: Alert, reason: str, detail: str, candidates: tuple[CanaryRef, ...], now: datetime.datetime
 ) -> MissedAlert:
     name = truncate_line(alert.name or alert.fingerprint, 100)
-    detail, is_urgent = truncate_line(detail, 400), reason in REASONS and not alert.suppression
+    detail = truncate_line(detail, 400)
+    is_urgent = reason in REASONS and not alert.suppression
     return MissedAlert(
         *alert.key, name, reason, detail, candidates, now, not alert.firing, is_urgent, bool(alert.suppression)
     )

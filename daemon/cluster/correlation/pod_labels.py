@@ -89,7 +89,8 @@ class PodLabels:
     def _is_foreign(
         self, identity: CanaryIdentity, namespace: str, label: str, value: str, *, is_selected: bool
     ) -> bool:
-        role, own = self._reader.role(label, value), read_value(identity.pod_labels, label)
+        role = self._reader.role(label, value)
+        own = read_value(identity.pod_labels, label)
         is_name = role is None and self._reader.kind(label) is not None and value != "true"
         if is_name or own == value or not self._reader.can_describe_pods(label):
             return False

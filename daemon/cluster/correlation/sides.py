@@ -85,7 +85,9 @@ def read_values(
     """The clues in labels of pods, and in words for a role. ``selected`` are the labels of the expression."""
     own_names = {identity.ref.name, *identity.versions, *identity.applications}
     for label, value in subject.own_labels.items():
-        text, kind, role = f'{label}="{value}"', reader.kind(label), reader.role(label, value)
+        text = f'{label}="{value}"'
+        kind = reader.kind(label)
+        role = reader.role(label, value)
         is_on_canary = read_value(identity.pod_labels, label) == value
         stable_value = read_value(identity.stable_labels, label)
         # Under Flagger, `app` names both the canary pods and the application.

@@ -182,7 +182,8 @@ class LeaseClaim:
             self._held_for = (
                 0.0 if is_available else float(lease.duration_seconds or self._config.lease_duration_seconds)
             )
-        self._lease, self._is_uncertain = lease, False
+        self._lease = lease
+        self._is_uncertain = False
         before = self._holder
         if lease is not None or before is not None:
             self._holder = "" if lease is None else lease.holder

@@ -120,7 +120,8 @@ class RetentionTask:
 
 _UNEXPECTED_ERROR_SECONDS = 5.0
 """Until the next attempt after an unexpected error."""
-_BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS = 1.0, 60.0
+_BACKOFF_INITIAL_SECONDS = 1.0
+_BACKOFF_MAX_SECONDS = 60.0
 _MIN_RETRY_SECONDS = 2.0
 """A change of the canary can shorten the backoff, but not below this."""
 

@@ -178,9 +178,11 @@ def expected_backends(route: Route, protected: Collection[Service]) -> CanaryBac
     if stable is None or (stable.subset and not is_stable_name(stable.subset)):
         return None
     if stable.subset:
-        canary, shared = dataclasses.replace(stable, subset="canary"), {stable.key}
+        canary = dataclasses.replace(stable, subset="canary")
+        shared = {stable.key}
     else:
-        canary, shared = Backend(stable.namespace, f"{base_name(stable.service)}-canary"), set()
+        canary = Backend(stable.namespace, f"{base_name(stable.service)}-canary")
+        shared = set()
     return CanaryBackends(route.ref.namespace, frozenset({canary}), frozenset({stable}), frozenset(shared))
 
 
@@ -294,7 +296,8 @@ def is_new_version(workload: Workload, stable: Workload) -> bool:
 
 
 def _is_deployed_later(workload: Workload, stable: Workload) -> bool:
-    changed_at, stable_changed_at = workload.template_changed_at, stable.template_changed_at
+    changed_at = workload.template_changed_at
+    stable_changed_at = stable.template_changed_at
     if changed_at is None or stable_changed_at is None:
         return False
     return (changed_at - stable_changed_at).total_seconds() > _ONE_DEPLOYMENT_SECONDS
@@ -396,7 +399,8 @@ def build_route_annotations(canary: Canary) -> Mapping[str, str]:
     """The annotations with which a route object describes this canary. Empty if a controller manages it."""
     if canary.has_controller:
         return {}
-    backends, shared = canary.backends, Backend(canary.ref.namespace, canary.service)
+    backends = canary.backends
+    shared = Backend(canary.ref.namespace, canary.service)
     found = {
         CANARY_ANNOTATION: min(map(_describe_backend, backends.canary), default=""),
         STABLE_ANNOTATION: _describe_backend(min(backends.stable, default=shared)),

@@ -162,11 +162,13 @@ def _are_empty(state: Destinations, backends: Iterable[Backend]) -> bool:
 
 def lacks_stable_port(state: Destinations, services: Mapping[str, ServiceSpec]) -> bool:
     """Whether each rule that leads to stable names a port that its Service does not have."""
-    stable, is_lacking = state.canary.backends.stable, False
+    stable = state.canary.backends.stable
+    is_lacking = False
     rules = (route.rules[index] for route in state.routes for index in route.find_rules({one.key for one in stable}))
     for entry in (entry for rule in rules for entry in rule.backends):
         if entry.backend is not None and entry.backend in stable:
-            port, service = read_port(entry), services.get(entry.backend.service)
+            port = read_port(entry)
+            service = services.get(entry.backend.service)
             if port is None or service is None or not service.ports or service.find_port(port) is not None:
                 return False
             is_lacking = True
@@ -221,7 +223,8 @@ def _with_traffic(route: Route, services: Iterable[Service]) -> Iterator[Backend
 
 def _find_candidates(state: Destinations, backend: Backend) -> list[Workload] | None:
     """The Deployments that can have pods behind a backend. ``None`` if they are unknown."""
-    canary, role = state.canary, role_of(backend, state.canary.backends)
+    canary = state.canary
+    role = role_of(backend, state.canary.backends)
     if role is Role.OTHER:
         return None
     subsets = state.subsets.get(backend.key) if backend.subset else None

@@ -49,7 +49,8 @@ class FreezeFacts:
     @property
     def stable_version(self) -> str:
         """Flagger names the ConfigMaps and Secrets of stable only between a promotion and the next release."""
-        canary, known = self.canary, self.share.stable
+        canary = self.canary
+        known = self.share.stable
         if not canary.has_controller:
             return _name_version(self.stable)
         if canary.config_hash and canary.phase in {CanaryPhase.INITIALIZED, CanaryPhase.SUCCEEDED}:
@@ -101,7 +102,9 @@ def read(facts: FreezeFacts) -> CanaryFreeze:
 
 
 def _waits(facts: FreezeFacts) -> bool:
-    canary, workload, stable = facts.canary, facts.workload, facts.stable
+    canary = facts.canary
+    workload = facts.workload
+    stable = facts.stable
     is_rolled_back = any(one.is_active and one.revision == canary.revision for one in facts.rollbacks)
     if canary.has_controller:
         is_alive = facts.is_unnoticed or not (is_rolled_back or canary.is_given_up)
@@ -148,7 +151,8 @@ def _has_stable_changed(facts: FreezeFacts) -> bool:
 
 def _may_stable_change(facts: FreezeFacts) -> bool:
     """Stable is also free to be a new service's first version, and to take over from a canary that had all users."""
-    share, passage = facts.share, facts.passage
+    share = facts.share
+    passage = facts.passage
     reverted = facts.workload if facts.canary.has_controller else facts.stable
     is_reverted = reverted is not None and reverted.revert is not None
     # A pipeline can have deleted its canary by now.
@@ -172,7 +176,8 @@ def plan_first_share(
     facts: FreezeFacts, now: datetime.datetime | None, *, weight: float, rules: Mapping[str, float]
 ) -> Share:
     """``weight`` and ``rules`` are what the routes give the canary ``now``. Without that, the freeze has just begun."""
-    workload, since = facts.workload, facts.freeze.since
+    workload = facts.workload
+    since = facts.freeze.since
     share = Share(facts.stable_version, facts.version, facts.configs)
     has_pods = workload is None or (workload.can_serve and not 0 < workload.earlier_pods >= workload.ready_replicas)
     is_replaced = facts.canary.has_controller and facts.is_unnoticed
@@ -199,7 +204,8 @@ def plan_share(facts: FreezeFacts) -> Share:
 
 def plan_passage(facts: FreezeFacts) -> Passage | None:
     """Ties a passage to its version, so that the one after it is frozen again."""
-    canary, passage = facts.canary, facts.passage
+    canary = facts.canary
+    passage = facts.passage
     is_unstoppable = facts.freeze.shares is None and canary.has_begun_promotion
     # The controller forgets a full promotion with its end, which must not look like a broken freeze.
     if is_unstoppable or (canary.is_releasing and _skips_analysis(facts) and not _is_let_through(facts)):

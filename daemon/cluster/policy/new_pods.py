@@ -69,7 +69,8 @@ def find_new_pods(
 
 def _is_due(canary: Canary, workload: Workload, records: Sequence[CanaryRevision]) -> bool:
     """Whether Flagger can have tried to begin a release. It first scales the pods up, except after a failure."""
-    deployed_at, last_change = workload.template_changed_at, canary.analysis_started_at
+    deployed_at = workload.template_changed_at
+    last_change = canary.analysis_started_at
     if canary.suspended or deployed_at is None or last_change is None or deployed_at < last_change:
         return False
     if canary.phase is CanaryPhase.FAILED:

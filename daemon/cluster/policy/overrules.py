@@ -27,7 +27,8 @@ def list_findings(
     canary: Canary, workload: Workload | None, rollbacks: Iterable[Rollback], revisions: Sequence[CanaryRevision]
 ) -> list[Rollback]:
     """The detection's rollbacks of the canary's version, since stable has last changed."""
-    version, promoted_at = identify(canary, workload), _find_earlier_promotion(canary, revisions)
+    version = identify(canary, workload)
+    promoted_at = _find_earlier_promotion(canary, revisions)
     real = (rollback for rollback in rollbacks if not rollback.is_rehearsal)
     recent = (rollback for rollback in real if promoted_at is None or rollback.started_at > promoted_at)
     return [
@@ -41,9 +42,11 @@ def mark(
     canary: Canary, workload: Workload | None, rollbacks: Iterable[Rollback], revisions: Sequence[CanaryRevision]
 ) -> Canary:
     """The canary with the current value of ``overrule``."""
-    released, overrule = [rollback for rollback in rollbacks if rollback.released_by], None
+    released = [rollback for rollback in rollbacks if rollback.released_by]
+    overrule = None
     if released and (findings := list_findings(canary, workload, released, revisions)):
-        record, last = find_current(revisions, canary), findings[-1]
+        record = find_current(revisions, canary)
+        last = findings[-1]
         ends_at = record.milestones.bake_ends_at if record is not None and record.promoted_at else None
         overrule = Overrule(last.released_by, last.released_reason, ends_at)
     return canary if overrule == canary.overrule else dataclasses.replace(canary, overrule=overrule)

@@ -52,7 +52,8 @@ def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> Recor
     record = newest(record for record in revisions if record.revision == canary.revision)
     if not traced.way_back or record is None:
         return None
-    (serving, *below), (last_good, *older) = traced.stack, traced.way_back
+    (serving, *below) = traced.stack
+    (last_good, *older) = traced.way_back
     # The release can have begun after stable had got its content.
     replaced = {entry.revision for entry in below[: below.index(last_good) + 1]}
     # The log can be a moment behind, or lack a version from a time without a leader.

@@ -19,7 +19,8 @@ def check_content(canary: Canary, workload: Workload | None) -> Workload | None:
 
 def is_canary_again(canary: Canary, workload: Workload, revisions: Sequence[CanaryRevision]) -> bool:
     """Whether the controller analyses that version under another name, as after a restart or with a new label."""
-    revert, record = workload.last_revert, find_current(revisions, canary)
+    revert = workload.last_revert
+    record = find_current(revisions, canary)
     if revert is None or not revert.replaced_content or record is None or record.started_at is None:
         return False
     is_named = controller_of(canary).traits.revision_label or record.template_hash == workload.template_hash

@@ -243,7 +243,8 @@ def can_revert(canary: Canary, workload: Workload | None, records: Iterable[Cana
 
     Also false after an undo, because a revert would deploy the version again that people have taken back.
     """
-    records, log = tuple(records), canary.configuration
+    records = tuple(records)
+    log = canary.configuration
     if any(change.name in log.obstacles for change in log.list_needed_changes()):
         return False
     is_refused = has_changed_only_config(canary, records) or (workload is not None and workload.undone_revert)

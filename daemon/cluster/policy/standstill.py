@@ -61,7 +61,8 @@ def find_standstill(
     if not controller_of(canary).traits.polls_gates:
         return Standstill(Obstacle.INCONCLUSIVE, since)
 
-    workload, stable = workloads[canary.workload], workloads.get(canary.stable_workload)
+    workload = workloads[canary.workload]
+    stable = workloads.get(canary.stable_workload)
     record = find_by_template(records, workload.template_hash)
     if record is not None and record.is_ended:
         record = None  # an earlier release of the same template
@@ -106,7 +107,8 @@ def find_start(
         )
         return min(filter(None, starts), default=None)
 
-    workload, stable = workloads.get(canary.workload), workloads.get(canary.stable_workload)
+    workload = workloads.get(canary.workload)
+    stable = workloads.get(canary.stable_workload)
     if workload is None or stable is None:
         return None
     patience = _read_patience(canary)
@@ -129,7 +131,8 @@ def awaits_release(
     """Whether the workload has a new pod template whose release Flagger has not begun."""
     if workload is None or stable is None or canary.deleting or canary.phase not in _BETWEEN_RELEASES:
         return False
-    deployed_at, idle_since = workload.template_changed_at, canary.analysis_started_at
+    deployed_at = workload.template_changed_at
+    idle_since = canary.analysis_started_at
     if deployed_at is None or idle_since is None or deployed_at < idle_since:
         return False
     if not controller_of(canary).traits.polls_gates or is_back_at_stable(canary, records):

@@ -126,7 +126,8 @@ class _Cluster(NamedTuple):
 
     def begin_anew(self, totals: Totals) -> _Cluster:
         """Keeps the counts, and forgets what has been lost since the last read."""
-        given_up, incomplete = _Growth(math.inf, self.given_up.grown), _Growth(math.inf, self.incomplete.grown)
+        given_up = _Growth(math.inf, self.given_up.grown)
+        incomplete = _Growth(math.inf, self.incomplete.grown)
         return _Cluster(totals, given_up, incomplete, self.reported, self.share, totals.succeeded)
 
     def add(self, totals: Totals, *, is_flushed: bool) -> _Cluster:
@@ -135,7 +136,8 @@ class _Cluster(NamedTuple):
         # An update of the histogram since the last read has all answers that had ended before that read.
         untimed = self.last.timeable - self.last.active - totals.timed if is_flushed else -math.inf
         incomplete = self.incomplete.add(untimed, totals.timeable - totals.timed)
-        share, succeeded_at_flush = self.share, self.succeeded_at_flush
+        share = self.share
+        succeeded_at_flush = self.succeeded_at_flush
         if is_flushed:
             # These answers are counted already, and as successes. So the next successes stand in for them, evenly.
             share = min(1.0, (incomplete.grown - self.reported) / max(1.0, totals.succeeded - succeeded_at_flush))
@@ -157,7 +159,8 @@ class LostRequests:
         """By cluster. ``now`` is the beginning of the read."""
         if now < self.read_at:
             return self._count()  # a later read has overtaken it, so its lower counters are no restart
-        has_paused, self.read_at = now - self.read_at > _PAUSE_SECONDS, now
+        has_paused = now - self.read_at > _PAUSE_SECONDS
+        self.read_at = now
         # A cluster is new, or starts at 0 again, when its backend gets a weight.
         known = {
             name: cluster

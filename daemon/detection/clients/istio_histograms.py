@@ -14,7 +14,8 @@ from daemon.model.measurements import RequestCounters
 from daemon.model.route import Service
 from daemon.util import errors
 
-_COUNTERS, _WITH_HISTOGRAMS = "filter=istio_requests_total", "filter=istio_request(s_total%7C_duration_milliseconds)"
+_COUNTERS = "filter=istio_requests_total"
+_WITH_HISTOGRAMS = "filter=istio_request(s_total%7C_duration_milliseconds)"
 _FLUSH_SECONDS = 5.0
 """Envoy updates its histograms no more often."""
 _AFTER_ERROR_SECONDS = 60.0

@@ -8,7 +8,8 @@ from collections.abc import Iterator
 
 from daemon.detection.clients.request_counters import read_count, split_series
 
-_LIMIT, _END_OF_LIMIT = ',le="', '"} '
+_LIMIT = ',le="'
+_END_OF_LIMIT = '"} '
 
 
 def find_lines(page: str, name: str) -> list[str]:
@@ -28,8 +29,10 @@ def split_value(line: str) -> tuple[str, str]:
 
 def find_histograms(page: str, name: str) -> Iterator[tuple[str, str]]:
     """The labels of each series of a histogram, and a short text with its numbers for ``read_histogram``."""
-    bucket, total = f"\n{name}_bucket{{", f"\n{name}_sum{{"
-    part, position = _cut_part(page, f"\n{name}_") + "\n", 0
+    bucket = f"\n{name}_bucket{{"
+    total = f"\n{name}_sum{{"
+    part = _cut_part(page, f"\n{name}_") + "\n"
+    position = 0
     # Proxies write the buckets of a series, and then its sum.
     while (sum_at := part.find(total, position)) >= 0:
         end = part.find("\n", sum_at + 1)

@@ -48,7 +48,8 @@ class OwnReads:
         """``counters`` and ``counted`` are from the same page. The result never falls while they rise."""
         # Only what the sidecar has counted is subtracted, because the port of the metrics can bypass it.
         shown = self._pending & (counted - self._counted)
-        self._pending, self._counted = self._pending - shown, counted
+        self._pending = self._pending - shown
+        self._counted = counted
         self._own = (self._own + shown) & counted  # a sidecar that restarts forgets them
         self._own_seconds += shown.total() * self._last_seconds
 

@@ -22,7 +22,8 @@ _TIMEOUT = aiohttp.ClientTimeout(total=15, sock_connect=1)
 _MAX_PORT = 65_535
 _MAX_BODY_BYTES = 1024 * 1024
 """So much is read and dropped, because an application can count a client that leaves earlier as an error."""
-_GIVEN_UP, _NO_STATUS = 499, 0
+_GIVEN_UP = 499
+_NO_STATUS = 0
 """As proxies count a request whose client has left, and one whose connection has closed."""
 
 

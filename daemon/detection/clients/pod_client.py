@@ -34,7 +34,9 @@ _MAX_LISTED_BYTES = 8 * 1024 * 1024
 _MAX_REMEMBERED_LENGTH = 1500
 """Users decide how large their pods are, and how long the paths of their probes."""
 _MAX_PORT = 65_535
-_SIDECAR, _SIDECAR_PORT, _SIDECAR_PATH = "istio-proxy", 15090, "/stats/prometheus"
+_SIDECAR = "istio-proxy"
+_SIDECAR_PORT = 15090
+_SIDECAR_PATH = "/stats/prometheus"
 _SIDECAR_FILTER = "istio_requests_total($|.*reporter.destination)"
 """Envoy returns only metrics whose internal name matches. The labels follow the name, so this leaves out the requests
 that the pod sends. In old releases of Istio, the labels come first."""
@@ -47,7 +49,8 @@ _MAX_REASON_LENGTH = 40
 _MAX_PATH_LENGTH = 60
 _OWN_USE = re.compile(r"exceed(s the|ed its) [a-z ]{0,30}limit|request (is|of) [1-9]")
 """In the kubelet's message about a pod that has used more than its limit or its request."""
-_LINKERD, _LINKERD_PORT = "linkerd-proxy", 4191
+_LINKERD = "linkerd-proxy"
+_LINKERD_PORT = 4191
 _PROBED_PATH = re.compile(r'"path":"([^"]{1,200})"')
 _PROBED_ADDRESS = re.compile(r"(?:://[^/\s]*|localhost(?::\w+)?|127\.0\.0\.1(?::\w+)?|:\d+)(/[^\s'\";|&]*)?")
 """In a command. Programs such as curl need no scheme."""
@@ -59,7 +62,9 @@ _STATUS_DELAY = datetime.timedelta(seconds=3)
 """The kubelet can report a restarted container as unready this much after its start."""
 _MAX_CONTAINERS = 50
 _Address = ipaddress.IPv4Address | ipaddress.IPv6Address
-_PORT, _PATH, _SCRAPE = "prometheus.io/port", "prometheus.io/path", "prometheus.io/scrape"
+_PORT = "prometheus.io/port"
+_PATH = "prometheus.io/path"
+_SCRAPE = "prometheus.io/scrape"
 _METRICS_PORT = re.compile("metric|prom|monitor|manage|actuator|admin|telemetry")
 _HTTP_PORT = re.compile("(?!.*(https|tls|grpc)).*(http|web|api|app|server).*|")
 """Names of ports. Others, such as ``postgres``, get no HTTP request."""
@@ -88,7 +93,8 @@ class KubernetesPodClient:
         listed = size = 0
         async for page in self._client.pages(PODS, canary.workload_namespace, labels=selector):
             pods += await self._read_page(page, canary.workload_namespace)
-            listed, size = listed + len(page.raw_objects), size + sum(map(len, page.raw_objects))
+            listed = listed + len(page.raw_objects)
+            size = size + sum(map(len, page.raw_objects))
             if listed >= _MAX_PODS or size >= _MAX_LISTED_BYTES:
                 break
         return tuple(sorted(pods, key=lambda pod: pod.name))
@@ -99,7 +105,8 @@ class KubernetesPodClient:
         by_hash = {hash(bytes(raw)): raw for raw in page.raw_objects}
         pods = [self._known[key] for key in by_hash if key in self._known]
         changed = {key: raw for key, raw in by_hash.items() if key not in self._known}
-        keys, ports = iter(changed), None
+        keys = iter(changed)
+        ports = None
         async for item in dataclasses.replace(page, raw_objects=tuple(changed.values())).objects():
             key = next(keys)
             if (pod := self._read(item.document)) is None:
@@ -192,7 +199,10 @@ def read_pod(
     address = _find_address(document)
     if address is None or spec.get("hostNetwork"):
         return None
-    endpoints, sidecar, guesses, linkerd_port = [], "", [], 0
+    endpoints = []
+    sidecar = ""
+    guesses = []
+    linkerd_port = 0
     containers = [*(spec.get("containers") or ()), *(spec.get("initContainers") or ())][:_MAX_CONTAINERS]
     if port:
         endpoints.append(_url(address, port, path))
@@ -212,7 +222,8 @@ def read_pod(
             tried = (str(annotations[_PATH]),) if annotations.get(_PATH) else (path, *_FRAMEWORK_PATHS)
             numbers = _guess_ports(containers, (scraped or {}).get(str(metadata.get("name")), ()))
             guesses = [_url(address, number, one) for number in numbers for one in tried]
-    states, conditions = _lasting_containers(spec, status), status.get("conditions") or ()
+    states = _lasting_containers(spec, status)
+    conditions = status.get("conditions") or ()
     down = sum(map(_is_down, states))
     paths, periods = _read_probes(containers)
     last_exit, last_exit_at, last_exit_code = _find_last_exit(states)
@@ -331,7 +342,8 @@ def _is_down(container: Mapping[str, Any]) -> bool:
 def _read_probes(containers: Sequence[Mapping[str, Any]]) -> tuple[tuple[str, ...], tuple[float, ...]]:
     """The paths of all probes of the application, and the periods of those that go on after its start."""
     # Istio points the probes at its agent, and keeps their paths in a variable.
-    paths, periods = _PROBED_PATH.findall(_read_sidecar_variable(containers, "ISTIO_KUBE_APP_PROBERS")), []
+    paths = _PROBED_PATH.findall(_read_sidecar_variable(containers, "ISTIO_KUBE_APP_PROBERS"))
+    periods = []
     for container in containers:
         if container.get("name") in (_SIDECAR, _LINKERD):
             continue

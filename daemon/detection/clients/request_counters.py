@@ -222,12 +222,14 @@ class PodPage:
         """If all requests hang, some exporters have only their gauge."""
         if not self._awaited:
             return None
-        source, in_progress = SOURCE_SEPARATOR.join(self._awaited), self._in_progress or 0.0
+        source = SOURCE_SEPARATOR.join(self._awaited)
+        in_progress = self._in_progress or 0.0
         return RequestCounters(source=source, is_from_application=True, in_progress=in_progress)
 
     def _read_first(self, group: Sequence[Family]) -> RequestCounters | None:
         """Prefers a family with requests of users. One that is only declared has not counted a request yet."""
-        unused, problem = None, None
+        unused = None
+        problem = None
         for family in group:
             if not self._lines.keys() & {family.counter, family.exceptions} and family.counter not in self._declared:
                 continue
@@ -252,7 +254,8 @@ class PodPage:
         is_application = family not in families.PROXY_FAMILIES
         if not series and (not is_application or family.counter in self._lines):
             return None
-        counts, other_rejected = dict.fromkeys(Outcome, 0.0), 0.0
+        counts = dict.fromkeys(Outcome, 0.0)
+        other_rejected = 0.0
         of_users = []
         for meaning, value in series:
             self._has_grpc_calls |= meaning.is_grpc_call and not meaning.is_monitoring
@@ -312,7 +315,8 @@ class PodPage:
         labels, end = _read_labels(text)
         if text[end:].strip() or not labels.get(family.only[0], "").startswith(family.only[1]):
             return None
-        outcome, is_refusal = families.find_series_outcome(family, labels), families.is_refusal(labels, family.status)
+        outcome = families.find_series_outcome(family, labels)
+        is_refusal = families.is_refusal(labels, family.status)
         if self._has_shared_path and (labels.get("client_id") or outcome is not Outcome.SUCCEEDED):
             # Linkerd gives each GET of a probe's path the route "probe". But the kubelet has no identity in the mesh,
             # and the probes of a ready pod succeed.
@@ -337,7 +341,8 @@ def _count_statuses(series: _Series) -> Statuses:
 
 
 def _count_endpoints(series: _Series, durations: _Series) -> tuple[EndpointCounters, ...]:
-    seconds, by_name = defaultdict[str, float](float), defaultdict(list)
+    seconds = defaultdict[str, float](float)
+    by_name = defaultdict(list)
     for meaning, value in durations:
         seconds[meaning.endpoint] += value
     for meaning, value in series:
@@ -369,7 +374,8 @@ def _split_all(lines: Iterable[str]) -> Iterator[tuple[str, str, _Values]]:
         if values:
             yield first, labels, values
         start, opening, closing, end = _locate_labels(line)
-        first, labels = line, line[start:opening] + line[closing:end]
+        first = line
+        labels = line[start:opening] + line[closing:end]
         values = [(line[opening:closing], read_count(line[end + 1 :]) if end else None)]
         before, after = (line[:opening], line[closing : end + 1]) if opening < closing else ("", "")
     if values:

@@ -20,12 +20,16 @@ from daemon.util.concurrency.time_slices import iterate_in_slices
 _TICK_SECONDS = 2.0
 _CONCURRENCY = 12
 """In a busy daemon, a first check waits for about a second."""
-_IDLE_SECONDS, _RELEASE_SECONDS, _AGAIN_SECONDS = 60.0, 15.0, 5.0
+_IDLE_SECONDS = 60.0
+_RELEASE_SECONDS = 15.0
+_AGAIN_SECONDS = 5.0
 _UNMARKED_SECONDS = 600.0
 """For canaries whose protection nobody has asked for."""
-_PROMPT_CANARIES, _MOST_STRETCH = 300, 4.0
+_PROMPT_CANARIES = 300
+_MOST_STRETCH = 4.0
 """With more canaries, the intervals grow by up to this factor. That still renews the evidence before it expires."""
-_PODS_START_SECONDS, _SERIES_START_SECONDS = 10.0, 150.0
+_PODS_START_SECONDS = 10.0
+_SERIES_START_SECONDS = 150.0
 """From the first traffic of a revision until its own requests must show. Prometheus needs two scrapes."""
 
 
@@ -91,12 +95,15 @@ class ProtectionChecker:
                 self._examiners.forget_answers()
             until = _now() + _AGAIN_SECONDS  # then urgent canaries come first again
             while due and _now() < until:
-                batch, due = due[:_CONCURRENCY], due[_CONCURRENCY:]
+                batch = due[:_CONCURRENCY]
+                due = due[_CONCURRENCY:]
                 await asyncio.gather(*(self._check_safely(one.ref) for one in batch))
 
     async def _find_due(self) -> list[Canary]:
         """The canary that has waited for the most intervals comes first."""
-        now, checks, due = _now(), {}, []
+        now = _now()
+        checks = {}
+        due = []
         async for canary in iterate_in_slices(one for one in self._store.canaries() if not one.is_by_replicas):
             is_expected = protection.is_expected(canary)
             if canary.is_drill or canary.deleting or not (is_expected or self._checks_all):
@@ -120,11 +127,13 @@ class ProtectionChecker:
             self._observer.reconcile_failed(ref, error)
 
     async def _check(self, ref: CanaryRef, last: _Checks) -> None:
-        canary, last.at = self._store.canary(ref), _now()
+        canary = self._store.canary(ref)
+        last.at = _now()
         if canary is None:
             return
         self._notify_of_silence(canary)
-        found, stored = await self._collect(canary, last), protection.read_evidence(canary.protection)
+        found = await self._collect(canary, last)
+        stored = protection.read_evidence(canary.protection)
         state = protection.evaluate(dataclasses.replace(canary, protection=found.dump()), found.at).state
         was_protected = state is State.PROTECTED or (
             stored.was_protected if stored else bool(canary.service_protection)
@@ -139,7 +148,8 @@ class ProtectionChecker:
             is_same = dataclasses.replace(stored, at=found.at).dump() == value
             if last.doubts or (is_same and abs(found.at - stored.at) < protection.RENEW_AFTER):
                 return
-        last.doubts, current = False, self._store.canary(ref)
+        last.doubts = False
+        current = self._store.canary(ref)
         if current is None or current.protection != canary.protection or not self._leader.is_leading:
             return
         if protection.is_expected(current) or state is State.PROTECTED:
@@ -147,7 +157,8 @@ class ProtectionChecker:
 
     def _notify_of_silence(self, canary: Canary) -> None:
         """No object changes when webhooks or steps stay away, so nothing else starts the task of their notice."""
-        workloads, revisions = self._store.workloads(canary.workload_namespace), self._store.revisions(canary.ref)
+        workloads = self._store.workloads(canary.workload_namespace)
+        revisions = self._store.revisions(canary.ref)
         now = self._clock.now()
         if find_silence(canary, workloads, revisions, now) or standstill.find_start(canary, workloads, revisions, now):
             self._store.notify(canary.ref)

@@ -78,7 +78,8 @@ class AlertSignal:
     """No counter of the pods or gateways tells whether a call of its users has succeeded."""
 
     async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:
-        fix, api = protect_command(canary), self.prometheus
+        fix = protect_command(canary)
+        api = self.prometheus
         if api is None:
             if self.read_routing is not None or self.has_watchdog():
                 return Link(None, "Pullback knows no Prometheus", fix)
@@ -91,7 +92,8 @@ class AlertSignal:
         for query in examination.queries:
             series += await self.cache.get(query, functools.partial(_read_series, api, query))
         config = await self.cache.get("config", functools.partial(_read_config, api))
-        jobs, has_workers = sequence(at(config, "scrape_configs")), bool(self.split_counters(canary))
+        jobs = sequence(at(config, "scrape_configs"))
+        has_workers = bool(self.split_counters(canary))
         working = await asyncio.to_thread(examination.find_working, series, jobs, has_workers=has_workers)
         if not working:
             subject = "this release" if has_traffic else "its pods"

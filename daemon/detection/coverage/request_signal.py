@@ -209,7 +209,8 @@ class RequestSignal:
         return stable if stable is not None and not stable.unreadable and self._has_users(stable) else None
 
     def _has_users(self, version: VersionReader) -> bool:
-        now, answers = self.clock.now() if self.clock else None, version.answers
+        now = self.clock.now() if self.clock else None
+        answers = version.answers
         for pod in version.pods:
             running_seconds = (now - pod.started_at).total_seconds() if now and pod.started_at else 0.0
             if pod.name in answers and sight.has_users(answers[pod.name], pod.probe_periods, running_seconds):
@@ -232,7 +233,8 @@ def _combine(pods: _Source, gateways: _Source, *, is_grpc: bool, counts_answers:
     by_pod = [sight.see_at_pods(counters, is_grpc=is_grpc, counts_answers=counts_answers) for counters in pods.counters]
     at_pods = sight.NOTHING.union(*by_pod) if pods.link.holds else sight.NOTHING
     at_gateways = _see_at_gateways(gateways, is_grpc=is_grpc)
-    of_pods, of_gateways = pods.link, gateways.link
+    of_pods = pods.link
+    of_gateways = gateways.link
     # A gateway that has not counted this release yet adds to the coverage, but is no evidence by itself.
     seen = at_pods | (at_gateways if of_gateways.holds or Fault.ERRORS in at_pods else sight.NOTHING)
     remedy = sight.find_remedy(seen, pods.counters, is_grpc=is_grpc, is_merged_by_envoy=of_gateways is _MERGED_BY_ENVOY)
@@ -272,7 +274,8 @@ def _compare_versions(canary: VersionReader, stable: VersionReader) -> Link:
     missing = _find_gap(stable, "stable", _REQUESTS_FIX) or _find_gap(canary, "the canary", _UNREACHED_FIX)
     if missing is not None:
         return missing
-    new, old = _find_counters(canary), _find_counters(stable)
+    new = _find_counters(canary)
+    old = _find_counters(stable)
     if new.isdisjoint(old):
         return Link(False, f"the canary has {_name(new)}, and stable has {_name(old)}", "keep the name of the metric")
     return Link(True, f"Pullback reads {_name(new & old)} from its pods")

@@ -10,7 +10,8 @@ from daemon.detection.sampling.version_reader import VersionReader
 from daemon.model.canary import CanaryRef
 from daemon.util import errors
 
-_KEPT_SECONDS, _KEPT_UNCERTAIN_SECONDS = 3600.0, 50.0
+_KEPT_SECONDS = 3600.0
+_KEPT_UNCERTAIN_SECONDS = 50.0
 """A survey takes a dozen reads. The second time applies to a pod without requests, whose workers look alike."""
 
 
@@ -38,14 +39,16 @@ class WorkerSurvey:
         self, ref: CanaryRef, stable: VersionReader, metrics: PodMetrics, *, may_read: bool
     ) -> str:
         """The counter that each worker of ``stable`` keeps for itself, or an empty text."""
-        now, known = asyncio.get_running_loop().time(), self._results.get(ref)
+        now = asyncio.get_running_loop().time()
+        known = self._results.get(ref)
         if known and known.is_complete and now < known.until and any(pod.name == known.pod for pod in stable.pods):
             return known.counter
         answers = {name: one for name, one in stable.answers.items() if one.is_from_application}
         pod = next((pod for pod in stable.ready if pod.name in answers), None)
         if pod is None or not may_read:
             return ""
-        counter, is_complete = PodCounter(metrics), False
+        counter = PodCounter(metrics)
+        is_complete = False
         with contextlib.suppress(errors.ExternalError):
             await counter.read(pod, now)
             await counter.look_for_workers(pod)

@@ -67,7 +67,8 @@ def resume(template: str, memory: ReleaseMemory, since: datetime.datetime, earli
 def add(watch: Watch, sample: Sample, limits: DetectionLimits, at: datetime.datetime) -> Watch:
     if not watch.is_on:
         return watch
-    known, since = Judgement(watch.service, watch.memory), watch.service.watched_since or at
+    known = Judgement(watch.service, watch.memory)
+    since = watch.service.watched_since or at
     for reading in sample.readings:
         if reading.seconds <= outages.seconds_between(since, at):
             known, _ = stages.add(known, reading, limits, at, share=1.0, start_seconds=None)

@@ -64,7 +64,8 @@ def expect_requests(memory: ReleaseMemory, reading: Reading, share: float, at: d
 def observe(before: CanarySight, measured: frozenset[Source], looks: Looks) -> CanarySight:
     """A source that has not been read keeps its stored state."""
     stored = {known.source: known for known in before.sources}
-    sources, expected = [], before.expected_requests
+    sources = []
+    expected = before.expected_requests
     for source in sorted(add_measured(measured.union(stored), looks)):
         _, seen, missing_counters, stable_problem = looks[source]
         if stable_problem and before.is_lasting:

@@ -76,7 +76,8 @@ def _strike(
 ) -> CanaryVerdict | None:
     """None if no strike begins or lasts."""
     kept = dataclasses.replace(before, is_lasting=False, awaits_evidence=False, is_struck=False)
-    clear, valid = [one for one in signs if one.level >= Level.CLEAR], _find_valid_strikes(before, moment)
+    clear = [one for one in signs if one.level >= Level.CLEAR]
+    valid = _find_valid_strikes(before, moment)
     if not valid:
         if moment.weight == 100:
             return None  # lasting harm to all users needs a page

@@ -25,7 +25,8 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 
 PAUSE_SECONDS = 0.25
 """Between two probes of one version."""
-_GOOD_ANSWERS, _GOOD_ANSWERS_AFTER_HARM = 32, 64
+_GOOD_ANSWERS = 32
+_GOOD_ANSWERS_AFTER_HARM = 64
 """In a row. A version that fails a fifth of its requests gives the first number once in 1,000 releases."""
 _MAX_BLOCKED = 40
 """In a row. A pod without a readiness probe is ready before it listens."""
@@ -36,7 +37,8 @@ _PROOF_SECONDS = 120.0
 """After the cold start. Harm that needs longer for its proof is left to the requests of users."""
 _POD_SECONDS = 300.0
 """How long the first users wait for a pod to probe. A paused Rollout does not reach its progress deadline."""
-_STRIKE_SECONDS, _STRIKE_END_SECONDS = 20.0, 5.0
+_STRIKE_SECONDS = 20.0
+_STRIKE_END_SECONDS = 5.0
 """The probes fill the end of a strike. Only harm in its last seconds shows that the canary still fails."""
 _FALSE_ALARM_PART = 0.02
 """As for each kind of harm to users."""

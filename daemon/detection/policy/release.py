@@ -200,7 +200,8 @@ def resume(
 ) -> ReleaseState:
     """Begins with the ``stored`` verdict of this release, and with the past that the ``earlier`` state has seen."""
     verdict = stored if stored is not None and stored.memory.release in {"", release} else _NO_VERDICT
-    memory, carried = dataclasses.replace(verdict.memory, release=release), _Carried()
+    memory = dataclasses.replace(verdict.memory, release=release)
+    carried = _Carried()
     if stage is Stage.ANALYSIS:
         if memory.outage is not None and verdict.state is VerdictState.FAILING:
             memory = dataclasses.replace(memory, outage=None)  # a person can have ended the rollback
@@ -230,7 +231,8 @@ def resume(
 
 def _has_early_pods(earlier: ReleaseState) -> bool:
     """With ``replicas`` in its manifest, the pods of a release start up to one interval before Flagger reports it."""
-    first, own_since = earlier.service.first_pod, earlier.memory.pods_since
+    first = earlier.service.first_pod
+    own_since = earlier.memory.pods_since
     return first is not None and (own_since is None or first.at > own_since)
 
 
@@ -271,7 +273,8 @@ def follow_traffic(
     state: ReleaseState, weight: float, at: datetime.datetime, now: float, *, has_traffic: bool
 ) -> ReleaseState:
     """If the canary gets its traffic or loses it, earlier requests no longer count."""
-    before, verdict = state.memory, state.verdict
+    before = state.memory
+    verdict = state.verdict
     if (weight, has_traffic) == (before.weight, before.has_traffic):
         return state
     if weight == FULL_PERCENT and before.weight < FULL_PERCENT:
@@ -318,7 +321,8 @@ def add(state: ReleaseState, sample: Sample, limits: DetectionLimits, at: dateti
 
 
 def _note_serving_pods(state: ReleaseState, sample: Sample, at: datetime.datetime) -> ReleaseState:
-    serving, interval = state.serving, sample.interval
+    serving = state.serving
+    interval = sample.interval
     if interval is not None:
         serving = serving.add_own(interval.canary, state.pods, at)
         if interval.gateway is not None:
@@ -340,7 +344,8 @@ def _add_reading(state: ReleaseState, new: Reading, limits: DetectionLimits, at:
         share=state.share,
         start_seconds=None if state.stage is Stage.IDLE else start_seconds,
     )
-    state, memory = state.follow(judgement), judgement.memory
+    state = state.follow(judgement)
+    memory = judgement.memory
     if reading is None or state.stage is not Stage.ANALYSIS or not memory.has_traffic or memory.has_answered:
         return state
     no_answer = state.no_answer.add(reading, state.share)
@@ -418,11 +423,16 @@ def _enter_stage(state: ReleaseState, situation: Situation) -> ReleaseState:
 
 
 def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
-    judgement, limits, now = _judge_service(state, situation), situation.limits, situation.now
-    state, refusals = state.follow(judgement), judgement.signs
+    judgement = _judge_service(state, situation)
+    limits = situation.limits
+    now = situation.now
+    state = state.follow(judgement)
+    refusals = judgement.signs
     seconds = 0.0 if state.judged_at is None else max(0.0, now - state.judged_at)
     state = _follow_sight(state, situation, seconds)
-    memory, requests, sight = state.memory, state.requests, state.memory.sight
+    memory = state.memory
+    requests = state.requests
+    sight = state.memory.sight
     is_unread = sight.is_blind and bool(situation.problem)
     pods = _observe_pods(state, situation, has_traffic=situation.is_in_use or situation.probes.loads_pods)
     carried = state.carried if now < state.carried.until else _Carried()
@@ -548,7 +558,8 @@ def _judge_service(state: ReleaseState, situation: Situation) -> Judgement:
 
 
 def _judge_promoted(state: ReleaseState, situation: Situation) -> ReleaseState:
-    memory, is_baking = state.memory, situation.stage is Stage.BAKE
+    memory = state.memory
+    is_baking = situation.stage is Stage.BAKE
     is_way_out = state.has_outage(OutagePhase.ONLY_STABLE)
     if is_way_out and not is_baking:
         return _restart_service(state)  # the promotion is still replacing the pods that fail
@@ -585,9 +596,11 @@ def _follow_recovery(state: ReleaseState, situation: Situation) -> ReleaseState:
     harm = state.last_harm
     requests = max((source.course.unrefused for source in state.service.sources.values()), default=0.0)
     if state.signs:
-        harm, recovered_at = _LastHarm(situation.now, requests), None
+        harm = _LastHarm(situation.now, requests)
+        recovered_at = None
     elif harm and situation.now - harm.at >= _RECOVERED_SECONDS and requests - harm.requests >= JUDGED_REQUESTS:
-        harm, recovered_at = None, situation.at
+        harm = None
+        recovered_at = situation.at
     else:
         return state
     memory = dataclasses.replace(state.memory, recovered_at=recovered_at)

@@ -158,7 +158,8 @@ def _list_sources(counters: RequestCounters) -> set[str]:
 
 # -- probes
 
-_PROBE_MARGIN, _PROBES_AT_START = 1.05, 10
+_PROBE_MARGIN = 1.05
+_PROBES_AT_START = 10
 """The kubelet probes a pod more often until it is ready."""
 
 

@@ -68,7 +68,8 @@ def find_seen_excess(symptom: Symptom) -> float:
 def weigh(counters: RequestCounters, symptom: Symptom) -> float:
     """The log-likelihood ratio of "the outage goes on" to "these requests are as before the release"."""
     requests, harmed = count_symptom(counters, symptom.endpoint, symptom.slower_than)
-    usual, expected = symptom.usual_share, symptom.harmed_share
+    usual = symptom.usual_share
+    expected = symptom.harmed_share
     if not 0 < usual < expected < 1:
         return -requests  # the record is damaged, so the outage must be found again
     return harmed * math.log(expected / usual) + (requests - harmed) * math.log((1 - expected) / (1 - usual))

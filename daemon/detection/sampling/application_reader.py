@@ -9,7 +9,8 @@ from daemon.detection.sampling.pod_counter import PodCounter
 from daemon.model.measurements import EndpointCounters, MeasuredPod
 from daemon.util import errors
 
-_MIN_PAUSE_SECONDS, _MAX_PAUSE_SECONDS = 1.0, 30.0
+_MIN_PAUSE_SECONDS = 1.0
+_MAX_PAUSE_SECONDS = 30.0
 """Each failed read doubles the pause. Many exporters have no series before their first request."""
 
 

@@ -31,7 +31,8 @@ class CpuMeter:
 
     def take(self) -> float:
         """The seconds since the last call."""
-        seconds, self.seconds = self.seconds, 0.0
+        seconds = self.seconds
+        self.seconds = 0.0
         return seconds
 
     async def run[Result](self, work: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
@@ -47,7 +48,8 @@ async def metered[**Arguments, Result](
     work: Callable[Arguments, Coroutine[Any, Any, Result]], *args: Arguments.args, **kwargs: Arguments.kwargs
 ) -> Result:
     """The body of a new task, which counts for the meter of the task that has started it."""
-    meter, coroutine = _current.get(), work(*args, **kwargs)
+    meter = _current.get()
+    coroutine = work(*args, **kwargs)
     return await (coroutine if meter is None else _time_steps(coroutine, meter))
 
 
@@ -63,7 +65,8 @@ def _time_steps[Result](coroutine: Coroutine[Any, Any, Result], meter: CpuMeter)
     thrown: BaseException | None = None
     now = asyncio.get_running_loop().time
     while True:
-        cpu_before, began = meter.cpu_time(), now()
+        cpu_before = meter.cpu_time()
+        began = now()
         try:
             awaited = coroutine.send(None) if thrown is None else coroutine.throw(thrown)
         except StopIteration as end:

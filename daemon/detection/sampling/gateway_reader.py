@@ -25,9 +25,11 @@ from daemon.util.parsing.lenient import at
 
 _MAX_PODS = 25
 """Both versions are read from the same gateways, so a part of them is enough."""
-_FIND_SECONDS, _FIND_LOST_SECONDS = 15.0, 2.0
+_FIND_SECONDS = 15.0
+_FIND_LOST_SECONDS = 2.0
 """Between two lists of the pods. The second applies while one cannot be read: it can have moved."""
-_SLOW_SECONDS, _SLOW_PAUSE_SECONDS = 0.5, 10.0
+_SLOW_SECONDS = 0.5
+_SLOW_PAUSE_SECONDS = 10.0
 """A pod that fails again this slowly is not read for a while, if the reads of other pods would wait for it."""
 _READS_AT_ONCE = 6
 """Each page can have megabytes."""
@@ -92,7 +94,8 @@ class GatewayReader:
     async def find(self) -> None:
         """Lists the pods. Raises ExternalError; then the known pods are still read."""
         try:
-            self._listed, self._absence = await self._find(), "none of its pods runs"
+            self._listed = await self._find()
+            self._absence = "none of its pods runs"
         except errors.ExternalError as error:
             self._absence = f"its pods cannot be listed: {error}"
             raise
@@ -122,14 +125,17 @@ class GatewayReader:
         return bool(self._pods) and age < max(_FIND_LOST_SECONDS, _REFRESH_PAUSES * self.pause)
 
     async def _read_round(self) -> None:
-        pods, now = self._pods, asyncio.get_running_loop().time
+        pods = self._pods
+        now = asyncio.get_running_loop().time
         began = now()
         answers = await asyncio.gather(*(metered(self._read_pod, pod) for pod in pods))
         by_pod = {pod.name: answer for pod, answer in zip(pods, answers, strict=True) if answer is not None}
         self.counters = {name: answer.counters for name, answer in by_pod.items()}
-        self.read_at, self._parts = {name: answer.at for name, answer in by_pod.items()}, None
+        self.read_at = {name: answer.at for name, answer in by_pod.items()}
+        self._parts = None
         self.round_seconds = began - self.round_began_at
-        self.round_began_at, self.round_ended_at = began, now() if pods else -math.inf
+        self.round_began_at = began
+        self.round_ended_at = now() if pods else -math.inf
         self.pause = self._find_pause()
 
     def _find_pause(self) -> float:
@@ -172,7 +178,8 @@ class GatewayReader:
 
     def forget(self) -> None:
         """Removes ``counters``. An interval must not begin with old ones."""
-        self.counters, self.round_ended_at = {}, -math.inf
+        self.counters = {}
+        self.round_ended_at = -math.inf
 
     async def _read_pod(self, pod: MeasuredPod) -> _Answer | None:
         now = asyncio.get_running_loop().time
@@ -300,7 +307,9 @@ class GatewayIntervals:
         rules = _name_after_routes(canary.services, self.routes)
         if rules != self._canary_rules:
             # A rule that a strike closes or opens takes all its earlier requests to the other version.
-            self._canary_rules, self._before, self._before_at = rules, {}, {}
+            self._canary_rules = rules
+            self._before = {}
+            self._before_at = {}
         self._measured, by_pod = self._gateways.counters, self._gateways.counters_for(canary)
         read_at = {pod: self._gateways.read_at.get(pod, now) for pod in by_pod}
         self._latest_at = {pod: at for pod, at in read_at.items() if at >= self.not_before}
@@ -335,12 +344,14 @@ class GatewayIntervals:
         self._before, self._before_at, self._podless = self._latest, self._latest_at, self._new_podless
 
     def _measure_one(self, pod: str) -> _Sent:
-        new, old = self._latest[pod], self._before.get(pod)
+        new = self._latest[pod]
+        old = self._before.get(pod)
         if old is None or any(map(RequestCounters.is_below, new, old, strict=True)):
             # A new or restarted gateway is in the interval from now on.
             old = self._before[pod] = new
             self._before_at[pod] = self._latest_at[pod]
-        sent, earlier = list(map(RequestCounters.since, new, old, strict=True)), self._podless.get(pod)
+        sent = list(map(RequestCounters.since, new, old, strict=True))
+        earlier = self._podless.get(pod)
         side = self._new_podless[pod] = find_podless(sent, earlier)
         # In the interval in which one version loses its pods, the other can be silent by chance.
         if side == earlier == NO_POD:
@@ -374,7 +385,8 @@ def _add(counters: _ByService, keys: Iterable[Service]) -> RequestCounters:
 
 def _find_keys(services: frozenset[Service], routes: Sequence[Route], *, with_traefik: bool) -> set[Service]:
     """All names under which gateways count the requests to these Services."""
-    of_traefik, of_envoy = {_name_traefik_service(*service) for service in services}, set()
+    of_traefik = {_name_traefik_service(*service) for service in services}
+    of_envoy = set()
     for route in routes:
         for rule in route.rules:
             for index, entry in enumerate(rule.backends):
@@ -410,7 +422,8 @@ def find_namesake(store: Store, canary: Canary, *further: Service) -> str:
     for own in sorted(service for version in (*(separate_services(canary) or ()), further) for service in version):
         words = _name_traefik_service(*own).split("-")
         for place in range(1, len(words)):
-            namespace, name = "-".join(words[:place]), "-".join(words[place:])
+            namespace = "-".join(words[:place])
+            name = "-".join(words[place:])
             if namespace != own[0] and name in map(_name_traefik_service, store.services(namespace)):
                 return f"Traefik counts the Services {'/'.join(own)} and {namespace}/{name} together; rename one"
     return _find_ingress_namesake(store, canary, further)
@@ -472,6 +485,7 @@ def is_undivided(canary: Canary) -> bool:
 def separate_services(canary: Canary) -> tuple[frozenset[Service], frozenset[Service]] | None:
     """The Services of canary and stable. None if a Service has pods of both, because gateways count by Service."""
     backends = canary.backends
-    new, old = frozenset(one.key for one in backends.canary), controller_of(canary).stable_services(canary)
+    new = frozenset(one.key for one in backends.canary)
+    old = controller_of(canary).stable_services(canary)
     is_separate = new and old and not new & old and not backends.mixed_services
     return (new, old) if is_separate else None

@@ -9,7 +9,8 @@ from daemon.util import errors
 
 
 def look_at_pods(reader: PodReader) -> Look:
-    (canary, stable), read = reader.versions, reader.last_round
+    (canary, stable) = reader.versions
+    read = reader.last_round
     has_counted = any(counters.requests for counters in stable.history)
     works = SourceSight(Source.PODS, compares=bool(stable.answers))
     if read is not None and read.canary:
@@ -32,7 +33,8 @@ def look_at_pods(reader: PodReader) -> Look:
 
 def look_at_gateways(gateways: GatewayReader, canary: Canary, *, has_counted: bool, compares: bool) -> Look:
     """The arguments are about the gateways that answer. One that fails matters only if no other counts the service."""
-    answers, problem = bool(gateways.counters_for(canary)), gateways.find_problem(canary)
+    answers = bool(gateways.counters_for(canary))
+    problem = gateways.find_problem(canary)
     if answers and (has_counted or not problem):
         return Look(has_counted, SourceSight(Source.GATEWAYS, compares=compares))
     return Look(False, SourceSight(Source.GATEWAYS, f"the gateway cannot be read: {problem}") if problem else None)

@@ -15,15 +15,19 @@ from daemon.model.measurements import MAX_ENDPOINTS, EndpointCounters, MeasuredP
 from daemon.monitoring.request_metrics import families
 from daemon.util import errors
 
-_CALIBRATIONS, _CHEAP_SECONDS = 5, 0.02
+_CALIBRATIONS = 5
+_CHEAP_SECONDS = 0.02
 """A pod whose answer takes longer is calibrated once."""
-_DECREASE_SECONDS, _WORKERS_SECONDS = 30.0, 600.0
+_DECREASE_SECONDS = 30.0
+_WORKERS_SECONDS = 600.0
 """Two decreases in the first time mean several processes. The pod is then unreadable for the second time."""
-_SURVEY_ROUNDS, _SURVEY_READS = 3, 4
+_SURVEY_ROUNDS = 3
+_SURVEY_READS = 4
 _ROUNDING = 1e-5
 _RESTARTED = 0.5
 """A proxy whose counters keep more than this part has not restarted. It has removed unused series."""
-_STALLED_SECONDS, _UNANSWERED_SECONDS = 2.0, 30.0
+_STALLED_SECONDS = 2.0
+_UNANSWERED_SECONDS = 30.0
 """A sidecar does not know the requests in progress. If it counts none for the first time, its application is asked.
 Without an answer, the next question waits for the second time."""
 _MIN_NEW_FILES = 50
@@ -59,7 +63,9 @@ class PodCounter:
         With ``calibrates``, a second read can follow at once, which shows whether the pod counts the reads.
         """
         if pod.crashes != self._crashes:
-            self._crashes, self._has_workers_until, self.decreased_at = pod.crashes, -math.inf, -math.inf
+            self._crashes = pod.crashes
+            self._has_workers_until = -math.inf
+            self.decreased_at = -math.inf
         self._add(await self._ask(pod), pod, now)
         calibrations = _CALIBRATIONS if min(self.cost.answers) < _CHEAP_SECONDS else 1
         if calibrates and self._total.is_from_application and self.counts_reads and self._calibrations < calibrations:
@@ -103,7 +109,8 @@ class PodCounter:
 
     async def _ask(self, pod: MeasuredPod) -> RequestCounters:
         clock = asyncio.get_running_loop().time
-        began, seconds = clock(), math.inf
+        began = clock()
+        seconds = math.inf
         try:
             counters = await self._metrics.read(pod)
             seconds = counters.answer_seconds
@@ -112,10 +119,13 @@ class PodCounter:
         return counters
 
     def _add(self, counters: RequestCounters, pod: MeasuredPod, now: float) -> None:
-        last, seconds = self.last, now - self._read_at
-        self.last, self._read_at = counters, now
+        last = self.last
+        seconds = now - self._read_at
+        self.last = counters
+        self._read_at = now
         if last is None or last.source != counters.source:
-            self._total, self._ask_application_at = counters.since(counters), now + _STALLED_SECONDS
+            self._total = counters.since(counters)
+            self._ask_application_at = now + _STALLED_SECONDS
             return
         if _has_fallen(counters, last):
             if counters.is_from_application and (self.has_workers or now - self.decreased_at < _DECREASE_SECONDS):
@@ -130,7 +140,8 @@ class PodCounter:
         if counters.is_from_application:
             new = self._without_monitoring(new, pod, seconds)
         if new.requests:
-            self._open_files, self._ask_application_at = counters.open_files, now + _STALLED_SECONDS
+            self._open_files = counters.open_files
+            self._ask_application_at = now + _STALLED_SECONDS
         is_kept = pod.has_sidecar and not counters.is_from_application and not new.requests
         total = add_up((self._total, new))
         self._total = dataclasses.replace(
@@ -144,7 +155,8 @@ class PodCounter:
         )
 
     async def _ask_application(self, pod: MeasuredPod, now: float) -> None:
-        self._ask_application_at, in_progress = now + _STALLED_SECONDS, math.inf
+        self._ask_application_at = now + _STALLED_SECONDS
+        in_progress = math.inf
         try:
             application = dataclasses.replace(pod, endpoints=pod.endpoints[1:], has_sidecar=False)
             answer = await self._metrics.read(application)

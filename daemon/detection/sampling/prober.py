@@ -76,7 +76,8 @@ class Prober:
     def follow(self) -> Findings:
         """Starts and ends the probes, and returns what they show. Raises what has ended them unexpectedly."""
         if self._task is not None and self._task.done():
-            ended, self._task = self._task, None
+            ended = self._task
+            self._task = None
             ended.result()
         order = self._follow_order()
         if order is None or self._trial is None:
@@ -92,7 +93,8 @@ class Prober:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     def _follow_order(self) -> ProbeOrder | None:
-        order, trial = self._find_order(), self._trial
+        order = self._find_order()
+        trial = self._trial
         if order is None:
             self._trial = None
         elif trial is None or (trial.occasion, trial.name) != (order.occasion, name_probes(order.probes)):

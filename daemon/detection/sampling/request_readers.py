@@ -41,7 +41,8 @@ _LIST_AFTER_CHANGE_SECONDS = 1.0
 _LIST_MISSING_SECONDS = 5.0
 """While a version has no pods, and no workload tells when this changes. The pause grows up to the next value."""
 _LIST_IDLE_SECONDS = 900.0
-_LIST_UNSETTLED_SECONDS, _UNSETTLED_SECONDS = 1.5, 30.0
+_LIST_UNSETTLED_SECONDS = 1.5
+_UNSETTLED_SECONDS = 30.0
 """The pause after a canary pod has failed, and for how long. A restart does not always change the workload."""
 _LISTED_PODS_PER_SECOND = 20.0
 """Without a sign of a change, a large workload is listed less often."""
@@ -51,7 +52,8 @@ _LIST_STABLE_SECONDS = 30.0
 """For stable, while neither a workload nor a canary pod changes."""
 _FRESH_SECONDS = 1.0
 """An interval ends no later than this after its last answer, however long that has waited for its turn."""
-_WAIT_SECONDS, _WAIT_BESIDE_GATEWAYS_SECONDS = 1.2, 0.15
+_WAIT_SECONDS = 1.2
+_WAIT_BESIDE_GATEWAYS_SECONDS = 0.15
 """How long a measurement waits for the pods. Later answers are part of a later measurement."""
 
 
@@ -73,7 +75,8 @@ class Measurement:
     @property
     def requests(self) -> tuple[float, float]:
         """Of canary and stable, by the source that has counted more."""
-        canary, stable = _count(self.canary), _count(self.stable)
+        canary = _count(self.canary)
+        stable = _count(self.stable)
         if self.gateway is None:
             return canary, stable
         return max(canary, self.gateway.canary.requests), max(stable, self.gateway.stable.requests)
@@ -119,7 +122,8 @@ class PodReader:
         self._is_grpc_declared = False
         self.trusts_gateways = True
         """False while their counters can contain failures that another namespace causes."""
-        self._canary, self._stable = VersionReader(metrics), VersionReader(metrics)
+        self._canary = VersionReader(metrics)
+        self._stable = VersionReader(metrics)
         self.share = read_cost.ACTING_SHARE
         """Of the time of each pod, which its answers can take."""
         self.list_seconds = math.inf
@@ -130,7 +134,8 @@ class PodReader:
         self.has_listed = False
         """Until then, ``pods`` says nothing."""
         self._began = self._pods_began = 0.0
-        self._read_at, self._cost = -math.inf, 0.0
+        self._read_at = -math.inf
+        self._cost = 0.0
         self._reading: asyncio.Task[None] | None = None
         self._round: _Round | None = None
         """The latest one, until it is part of a measurement."""
@@ -207,7 +212,8 @@ class PodReader:
         self._binds_callers = binds_every_caller(routes, backends)
         self.has_detour = self._binds_callers and _has_stable_service(store, canary)
         if self._gateways is not None:
-            self._gateways.coverage, self._gateways.namesake = self._coverage, find_namesake(store, canary)
+            self._gateways.coverage = self._coverage
+            self._gateways.namesake = find_namesake(store, canary)
 
     def canary_problem(self) -> str:
         """Why the requests of some canary pod are unknown. Empty if all are known."""
@@ -215,8 +221,12 @@ class PodReader:
 
     def begin_traffic(self) -> None:
         """Users reach the canary from now on. Its warm-up begins, and earlier requests do not count."""
-        self._canary.serving_since, self._canary.counters, self._stable.counters = {}, {}, {}
-        self._listed_for, self._began, self._round = None, 0.0, None
+        self._canary.serving_since = {}
+        self._canary.counters = {}
+        self._stable.counters = {}
+        self._listed_for = None
+        self._began = 0.0
+        self._round = None
         if self._gateways is not None:
             self._gateways.reset()
 
@@ -302,7 +312,8 @@ class PodReader:
         return self._end_interval(canary, is_silence_near=is_silence_near) if has_news else None
 
     def _end_interval(self, canary: Canary, *, is_silence_near: bool) -> Measurement | None:
-        read, now = self._round, asyncio.get_running_loop().time()
+        read = self._round
+        now = asyncio.get_running_loop().time()
         answered_at = max((source.ended_at for source in (read, self._gateways) if source is not None), default=now)
         if answered_at > self._began:
             now = min(now, answered_at + _FRESH_SECONDS)
@@ -385,7 +396,8 @@ class PodReader:
             self._reading = asyncio.create_task(metered(self._read_round, choice), name="counters of pods")
             await asyncio.wait([self._reading], timeout=patience)
         if self._reading is not None and self._reading.done():
-            reading, self._reading = self._reading, None
+            reading = self._reading
+            self._reading = None
             reading.result()
 
     @property
@@ -416,7 +428,8 @@ class PodReader:
             # A pod that was not read now begins anew: its next counters would belong to two intervals.
             version.counters = counters | version.counters if goes_on else counters
         if not goes_on:
-            self._round, self._pods_began = None, read.at
+            self._round = None
+            self._pods_began = read.at
 
     def _measure_gateways(self, canary: Canary, now: float) -> GatewayInterval | None:
         self._uses_gateways = False
@@ -444,7 +457,8 @@ class PodReader:
         if self._listing is None and now - self._listed_at >= self._list_pause(now, workloads):
             has_changed = versions != self._listed_for or self._list_failed
             is_first = self._listed_at == -math.inf
-            self._listed_at, self._listed_for = now, versions
+            self._listed_at = now
+            self._listed_for = versions
             self._listing = asyncio.create_task(
                 metered(self._list, self._pods, canary, workloads, has_changed=has_changed),
                 name=f"pods of {canary.ref}",
@@ -452,7 +466,8 @@ class PodReader:
             if not self._canary.pods:
                 await asyncio.wait([self._listing], timeout=None if is_first else self._patience)
         if self._listing is not None and self._listing.done():
-            listing, self._listing = self._listing, None
+            listing = self._listing
+            self._listing = None
             self._list_failed = listing.exception() is not None
             if isinstance(listing.exception(), errors.Rejected) and not self.reads_pods and not self.has_listed:
                 self._pods = None
@@ -490,7 +505,8 @@ class PodReader:
         )
         if is_due or new != self._canary.pods or has_changed or not canary.is_under_analysis:
             self._stable.set_pods(await pods.find_pods(canary, workloads[1], stable=True))
-            self._stable_listed_at, self.listed_stable = now, workloads[1]
+            self._stable_listed_at = now
+            self.listed_stable = workloads[1]
         if not canary.is_under_analysis:
             # Between releases, both lists of a Rollout have the same pods.
             stable = {pod.name for pod in self._stable.pods}

@@ -14,7 +14,8 @@ from daemon.model.measurements import MeasuredPod, PodInterval, RequestCounters
 from daemon.monitoring.request_metrics.families import ISTIO
 from daemon.util import errors
 
-_SLOW_SECONDS, _SLOW_PAUSE_SECONDS = 0.5, 10.0
+_SLOW_SECONDS = 0.5
+_SLOW_PAUSE_SECONDS = 10.0
 """A pod that fails this slowly is not read for a while, because reads of other pods wait for it."""
 _MAX_LOST = 0.25
 _OVERDUE_SECONDS = 0.5
@@ -116,7 +117,8 @@ class VersionReader:
         return [one.counter.cost.seconds for one in known if one is not None and one.error is None]
 
     def set_pods(self, pods: tuple[MeasuredPod, ...]) -> None:
-        crashes, self.pods = {pod.name: pod.crashes for pod in self.pods}, pods
+        crashes = {pod.name: pod.crashes for pod in self.pods}
+        self.pods = pods
         if any(not pod.is_ready and pod.name in self.counters for pod in pods):
             self.failed_at = asyncio.get_running_loop().time()
         names = {pod.name for pod in self.ready}
@@ -134,7 +136,8 @@ class VersionReader:
 
         A caller that takes no ``intervals`` can save a read without ``calibrates``.
         """
-        now, due = asyncio.get_running_loop().time(), []
+        now = asyncio.get_running_loop().time()
+        due = []
         for pod in self._choose(max_pods, now, takes_turns=takes_turns):
             if (reads := self.reads.get(pod.name)) is None:
                 reads = self.reads[pod.name] = PodReads(PodCounter(self._metrics, counts_reads=self._counts_reads))
@@ -170,7 +173,8 @@ class VersionReader:
                 joining = int(max_pods * min(1.0, (now - self._turned_at) / _TURN_SECONDS))
         chosen = (ready[first:] + ready[:first])[: max_pods + joining]
         if joining:
-            self._first, self._turned_at = first + joining, now
+            self._first = first + joining
+            self._turned_at = now
         self.chosen = tuple(pod.name for pod in chosen)
         # An old error of a pod that waits for its turn must not count as a present one.
         self.reads = {name: reads for name, reads in self.reads.items() if reads.error is None or name in self.chosen}
@@ -214,7 +218,8 @@ class VersionReader:
 
     def intervals(self, read: dict[str, RequestCounters], now: float) -> list[PodInterval]:
         """What each pod has served from ``counters`` to ``read``."""
-        found, nodes = [], {pod.name: pod.node for pod in self.pods}
+        found = []
+        nodes = {pod.name: pod.node for pod in self.pods}
         for name, counters in read.items():
             if (before := self.counters.get(name)) is None:
                 continue

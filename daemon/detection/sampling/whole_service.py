@@ -28,7 +28,8 @@ class WholeService(NamedTuple):
 
 def find_whole_service(store: Store, canary: Canary) -> WholeService:
     """A Rollout without a router names no Service, and the active one of blue-green selects a revision."""
-    namespace, workload = canary.workload_namespace, store.workload(canary)
+    namespace = canary.workload_namespace
+    workload = store.workload(canary)
     labels = dict(workload.labels) if workload else {}
     if label := controller_of(canary).traits.revision_label:
         labels[label] = canary.revision

@@ -24,7 +24,9 @@ from daemon.traffic.controllers.progress_deadline import DeadlineStep, plan_dead
 
 def plan_cleanup(state: CleanupInput) -> CleanupStep:
     """The next step. Saved values are restored before anything else happens."""
-    record, canary, cleanup = state.record, state.canary, state.record.cleanup
+    record = state.record
+    canary = state.canary
+    cleanup = state.record.cleanup
     if record.dry_run:
         return Wait()
     if cleanup is None:
@@ -61,7 +63,8 @@ def _describe_wait(canary: Canary | None) -> str:
 
 def _is_superseded(state: CleanupInput, cleanup: Cleanup) -> bool:
     """Whether the workload belongs to another revision now, or to no canary."""
-    canary, workload = state.canary, state.workload
+    canary = state.canary
+    workload = state.workload
     if canary is None or canary.deleting or canary.revision != state.record.revision:
         return True
     if canary.phase in {CanaryPhase.PROMOTING, CanaryPhase.FINALISING, CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED}:
@@ -83,7 +86,8 @@ def _plan_release(state: CleanupInput, cleanup: Cleanup) -> CleanupStep:
     paused = tuple(one for one in cleanup.autoscalers if one.restored_at is None)
     if paused:
         return ResumeAutoscalers(paused)
-    canary, workload = state.canary, state.workload
+    canary = state.canary
+    workload = state.workload
     if workload is not None and cleanup.scaled_from:
         # Without a controller, people raise the weight, and the canary needs its pods before that.
         needs_pods = canary is not None and (canary.phase is CanaryPhase.PROGRESSING or not canary.has_controller)

@@ -110,7 +110,8 @@ class CleanupTask(Task):
         return not (is_searched or any(map(policy.has_paused_autoscalers, records)))
 
     async def _restore_without_record(self, ref: CanaryRef, leadership: Leadership) -> None:
-        canary, records = self._store.canary(ref), self._store.records(ref)
+        canary = self._store.canary(ref)
+        records = self._store.records(ref)
         if any(map(policy.has_paused_autoscalers, records)):
             self._without_paused_autoscalers.pop(ref, None)
         workload = self._find_workload(canary)
@@ -130,7 +131,8 @@ class CleanupTask(Task):
         return self._store.workload(canary) if canary else None
 
     def _is_open(self, record: Rollback) -> bool:
-        canary, cleanup = self._store.canary(record.canary), record.cleanup
+        canary = self._store.canary(record.canary)
+        cleanup = record.cleanup
         if record.dry_run or not record.is_accepted:
             return False
         if cleanup is None:
@@ -189,7 +191,8 @@ class CleanupTask(Task):
         return ""
 
     def _build_input(self, record: Rollback) -> cleanup_steps.CleanupInput:
-        ref, now = record.canary, self._clock.now()
+        ref = record.canary
+        now = self._clock.now()
         canary = self._store.canary(ref)
         workload = self._find_workload(canary)
         if canary is not None and canary.phase is CanaryPhase.FAILED and workload is not None and workload.replicas:
@@ -208,7 +211,8 @@ class CleanupTask(Task):
         )
         if canary is None:
             return without_canary
-        routes_known, statuses = self._store.routes_known(canary), self._snapshots.route_statuses(canary)
+        routes_known = self._store.routes_known(canary)
+        statuses = self._snapshots.route_statuses(canary)
         is_at_zero = all(status.at_zero for status in statuses)
         revision = revisions.find_current(self._store.revisions(ref), canary)
         return dataclasses.replace(
@@ -295,7 +299,8 @@ class CleanupTask(Task):
     async def _restore_autoscalers(self, record: Rollback, autoscalers: tuple[PausedAutoscaler, ...]) -> None:
         for autoscaler in autoscalers:
             await self._workloads.restore_autoscaler(record.canary, autoscaler)
-        now, cleanup = self._clock.now(), _cleanup(record)
+        now = self._clock.now()
+        cleanup = _cleanup(record)
         restored = tuple(
             dataclasses.replace(one, restored_at=now) if one.restored_at is None else one for one in cleanup.autoscalers
         )

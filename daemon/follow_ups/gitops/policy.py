@@ -241,17 +241,23 @@ def after_resumption(
         return replace(before, saved_values=None)
     match step:
         case None if before.state is FollowUpState.SUSPENDED and state is not None and not state.is_reconciling:
-            result, detail = FollowUpState.FAILED, _describe_lost_suspension(owner)
+            result = FollowUpState.FAILED
+            detail = _describe_lost_suspension(owner)
         case Resume(str()):
-            result, detail = FollowUpState.DONE, f"{owner} is resumed"
+            result = FollowUpState.DONE
+            detail = f"{owner} is resumed"
         case Resume() if state is not None and state.is_suspended_by_team:
-            result, detail = FollowUpState.DONE, f"{owner} stays suspended, because another client has suspended it too"
+            result = FollowUpState.DONE
+            detail = f"{owner} stays suspended, because another client has suspended it too"
         case Resume():
-            result, detail = FollowUpState.DONE, f"another client has already resumed {owner}"
+            result = FollowUpState.DONE
+            detail = f"another client has already resumed {owner}"
         case KeepSuspended(suspension):
-            result, detail = FollowUpState.DONE, f"{owner} stays suspended for {', '.join(suspension.holders)}"
+            result = FollowUpState.DONE
+            detail = f"{owner} stays suspended for {', '.join(suspension.holders)}"
         case _:
-            result, detail = FollowUpState.NOT_NEEDED, f"{owner} has no suspension of this rollback"
+            result = FollowUpState.NOT_NEEDED
+            detail = f"{owner} has no suspension of this rollback"
     return replace(before, state=result, detail=_truncate_detail(detail), at=now, saved_values=None)
 
 

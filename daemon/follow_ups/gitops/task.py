@@ -151,7 +151,8 @@ class GitOpsTask(Task):
         try:
             await self._suspend_in_time(record, entry, leadership)
         except errors.ExternalError as error:
-            now, problem = self._clock.now(), str(error)
+            now = self._clock.now()
+            problem = str(error)
             if (now - entry.at).total_seconds() < self._give_up_after:
                 await self._update(record, entry, lambda one: policy.after_attempt(one, "not suspended yet", problem))
                 raise
@@ -182,7 +183,9 @@ class GitOpsTask(Task):
         self, record: Rollback, entry: FollowUp, found: GitOpsState | None, leadership: Leadership
     ) -> bool:
         """Returns False if the object must be read again."""
-        owner, holder, now = _owner(entry), policy.holder_name(record), self._clock.now()
+        owner = _owner(entry)
+        holder = policy.holder_name(record)
+        now = self._clock.now()
         was_suspended = entry.state is FollowUpState.SUSPENDED
         match policy.plan_suspension(found, owner, holder, was_suspended=was_suspended):
             case policy.Suspend(suspension) if found is not None:
@@ -372,7 +375,8 @@ class DriftRecorder(Task, Observer):
         return _replace_entry(record, entry) if entry is not None else None
 
     async def _describe_values(self, ref: CanaryRef, raised: RouteStatus) -> str:
-        canary, route = self._store.canary(ref), self._store.route(raised.ref)
+        canary = self._store.canary(ref)
+        route = self._store.route(raised.ref)
         if canary is None or route is None or not raised.weight:
             return ""
         owners = await self._find_owners(canary, [route])

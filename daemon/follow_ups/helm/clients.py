@@ -269,7 +269,8 @@ def set_manifest_to_zero(manifest: str, planners: Mapping[str, ZeroPlanner]) -> 
 
     ``planners`` are by kind. All other text stays as it is, and so do documents that cannot be parsed or patched.
     """
-    parts, changed = _DOCUMENT_SEPARATOR.split(manifest), []
+    parts = _DOCUMENT_SEPARATOR.split(manifest)
+    changed = []
     for index in range(0, len(parts), 2):
         if planners.keys().isdisjoint(_KIND.findall(parts[index])):
             continue  # avoids the parsing of most documents

@@ -118,13 +118,15 @@ def describe_revision(value: HelmWeightValue, record: Rollback) -> str:
 
 def upgrade_command(value: HelmWeightValue) -> str:
     """The command that does the same."""
-    release, setting = shlex.quote(value.release), shlex.quote(f"{value.weight_value}=0")
+    release = shlex.quote(value.release)
+    setting = shlex.quote(f"{value.weight_value}=0")
     return f"helm upgrade {release} CHART -n {shlex.quote(value.namespace)} --reuse-values --set {setting}"
 
 
 def plan_release(release: HelmRelease, value: HelmWeightValue, record: Rollback) -> HelmStep:
     """The next step for a release that was just read."""
-    newest, deployed = release.newest, release.deployed
+    newest = release.newest
+    deployed = release.deployed
     if newest is None:
         return ManualAction(f"Helm has no release {value} in Secrets")
     if newest.is_pending or newest.status in {"uninstalling", "unknown"}:

@@ -39,7 +39,8 @@ class NoControllerAdapter:
     async def annotate(self, canary: Canary, metadata: Json) -> Json:
         if canary.is_by_replicas:
             raise errors.Rejected(f"{canary.ref} has no route with a weight, so Pullback can only roll it back")
-        resource, ref = self.find_resource(canary), canary.object_ref
+        resource = self.find_resource(canary)
+        ref = canary.object_ref
         return await self._client.merge(self._actor, resource, ref.namespace, ref.name, {"metadata": metadata})
 
     async def restrain(self, canary: Canary, _enforcement: Enforcement) -> Json:

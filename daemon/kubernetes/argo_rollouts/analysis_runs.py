@@ -29,7 +29,9 @@ _MAX_READ_LENGTH = 4096
 
 def read_analysis(status: Mapping[str, Any]) -> ControllerAnalysis | None:
     """None unless a run is under way, or has not succeeded."""
-    texts, has_failures, unfinished = [], False, []
+    texts = []
+    has_failures = False
+    unfinished = []
     for run in (at(status, *place) for place in _PLACES):
         name, phase, message = (text(at(run, field)) for field in ("name", "status", "message"))
         if name and phase in _UNFINISHED:
@@ -59,7 +61,8 @@ def _list_failures(run: Mapping[str, Any]) -> Iterator[str]:
     for result in sequence(at(run, "status", "metricResults")):
         name = text(at(result, "name"))
         for count_field, limit_field, default in _LIMITS:
-            failed, limit = at(result, count_field), str(at(metrics, name, limit_field))
+            failed = at(result, count_field)
+            limit = str(at(metrics, name, limit_field))
             # A failureLimit of -1 turns the limit off, and a dry run ends no release.
             if isinstance(failed, int) and failed and limit != "-1" and not at(result, "dryRun"):
                 fatal = 1 + (int(limit) if limit.isdecimal() else default)

@@ -76,13 +76,19 @@ class ControlFields(marks.LoanFields):
 @object_parser("Rollout")
 def parse_rollout(document: Json) -> Rollout | None:
     """None if it has neither routes nor pods: no ``canary`` strategy, and no ``blueGreen`` with a pod template."""
-    metadata, spec, status = document["metadata"], mapping(document.get("spec")), mapping(document.get("status"))
-    strategies, reference = mapping(spec.get("strategy")), mapping(spec.get("workloadRef"))
-    strategy, blue_green = mapping(strategies.get("canary")), mapping(strategies.get("blueGreen"))
+    metadata = document["metadata"]
+    spec = mapping(document.get("spec"))
+    status = mapping(document.get("status"))
+    strategies = mapping(spec.get("strategy"))
+    reference = mapping(spec.get("workloadRef"))
+    strategy = mapping(strategies.get("canary"))
+    blue_green = mapping(strategies.get("blueGreen"))
     is_canary = strategies.get("canary") is not None
     if not is_canary and not (blue_green and (reference or spec.get("template"))):
         return None
-    name, revision, stable = metadata["name"], text(status.get("currentPodHash")), text(status.get("stableRS"))
+    name = metadata["name"]
+    revision = text(status.get("currentPodHash"))
+    stable = text(status.get("stableRS"))
     deployment = text(reference.get("name")) if reference.get("kind", DEPLOYMENT) == DEPLOYMENT else ""
     changed_at = _read_completion_change(document, is_completed=revision == stable)
     # The first pod template is stable without a release, so it has no promotion, no bake and nothing to revert to.
@@ -133,8 +139,11 @@ def parse_rollout(document: Json) -> Rollout | None:
 
 def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Mapping[str, ReplicaSet]) -> Canary:
     """``replica_sets`` are those of the Rollout, by revision."""
-    canary, status, strategy = rollout.canary, rollout.status, rollout.strategy
-    current, stable = replica_sets.get(canary.revision), replica_sets.get(canary.promoted_revision)
+    canary = rollout.canary
+    status = rollout.status
+    strategy = rollout.strategy
+    current = replica_sets.get(canary.revision)
+    stable = replica_sets.get(canary.promoted_revision)
     pods = current.pods.replicas if current else read_count(status.get("updatedReplicas"))
     ready = current.pods.ready_replicas if current else min(pods, read_count(status.get("readyReplicas")))
     stable_pods = stable.pods if stable else _estimate_stable(rollout)
@@ -182,10 +191,12 @@ def _find_start(canary: Canary, current: ReplicaSet | None) -> datetime.datetime
 @object_parser("Rollout")
 def read_workload(document: Json) -> Workload | None:
     """The pods of the canary's revision. None if another object holds the pod template (``workloadRef``)."""
-    spec, status = mapping(document.get("spec")), mapping(document.get("status"))
+    spec = mapping(document.get("spec"))
+    status = mapping(document.get("status"))
     if spec.get("workloadRef") or not spec.get("template"):
         return None
-    workload, updated = deployments.read_deployment(document), read_count(status.get("updatedReplicas"))
+    workload = deployments.read_deployment(document)
+    updated = read_count(status.get("updatedReplicas"))
     all_ready = bool(updated) and workload.ready_replicas >= read_count(status.get("replicas"))
     return dataclasses.replace(
         workload,
@@ -198,7 +209,8 @@ def read_workload(document: Json) -> Workload | None:
 @object_parser("ReplicaSet")
 def read_replica_set(document: Json) -> ReplicaSet | None:
     """None if no Rollout owns it."""
-    metadata, status = document["metadata"], mapping(document.get("status"))
+    metadata = document["metadata"]
+    status = mapping(document.get("status"))
     revision = text(mapping(metadata.get("labels")).get(POD_HASH))
     for owner in map(mapping, sequence(metadata.get("ownerReferences"))):
         if revision and ObjectKind(text(owner.get("apiVersion")), text(owner.get("kind"))).is_of(ROLLOUTS):
@@ -263,7 +275,8 @@ def _is_in_rollback_window(rollout: Rollout, replica_sets: Mapping[str, ReplicaS
     if not rollout.rollback_window:
         return False
     created = {revision: one.created_at for revision, one in replica_sets.items() if one.created_at}
-    current, stable = created.get(rollout.canary.revision), created.get(rollout.canary.promoted_revision)
+    current = created.get(rollout.canary.revision)
+    stable = created.get(rollout.canary.promoted_revision)
     if current is None or stable is None or current >= stable:
         return False
     return sum(current < one < stable for one in created.values()) < rollout.rollback_window
@@ -298,7 +311,8 @@ def _read_completion_change(document: Json, *, is_completed: bool) -> datetime.d
 
 def _estimate_stable(rollout: Rollout) -> Workload:
     """Pods that are not ready count as pods of the canary, unless Argo Rollouts starts stable pods after an abort."""
-    canary, status = rollout.canary, rollout.status
+    canary = rollout.canary
+    status = rollout.status
     total, updated, ready = (read_count(status.get(name)) for name in ("replicas", "updatedReplicas", "readyReplicas"))
     if canary.revision != canary.promoted_revision:
         if rollout.strategy is None:

@@ -55,7 +55,8 @@ class FlaggerAdapter:
 
     async def read_workload(self, canary: Canary) -> tuple[Resource, Json]:
         if canary.workload_kind != DEPLOYMENT:
-            name, namespace = shlex.quote(canary.ref.name), shlex.quote(canary.ref.namespace)
+            name = shlex.quote(canary.ref.name)
+            namespace = shlex.quote(canary.ref.namespace)
             raise errors.Rejected(
                 f"{canary.ref} runs a {canary.workload_kind}, and Pullback can only revert Deployments. To promote the "
                 "previous version without an analysis, run this command and deploy that version again: kubectl patch "

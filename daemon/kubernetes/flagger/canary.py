@@ -77,7 +77,8 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     annotations = metadata.get("annotations") or {}
     conditions = status.get("conditions") or [{}]
     configs = mapping(status.get("trackedConfigs"))
-    phase, digests = _PHASES.get(field_text(status, "phase"), CanaryPhase.UNKNOWN), _digest_configs(configs)
+    phase = _PHASES.get(field_text(status, "phase"), CanaryPhase.UNKNOWN)
+    digests = _digest_configs(configs)
     own_webhooks = list(filter(calls_pullback, _list_webhooks(analysis)))
     webhook_types = frozenset(_read_webhook_types(own_webhooks, hold_only=False))
     # In other phases, Flagger also renews the time of its status while it waits.
@@ -200,7 +201,8 @@ def compute_checksum(status: Mapping[str, Any]) -> str:
 
     It is not learned from webhooks, so that a webhook with a false checksum has no effect.
     """
-    revision, configs = status.get("lastAppliedSpec"), status.get("trackedConfigs")
+    revision = status.get("lastAppliedSpec")
+    configs = status.get("trackedConfigs")
     if not revision:
         return ""
     if isinstance(configs, dict):
@@ -258,7 +260,8 @@ def _read_weight_steps(analysis: Mapping[str, Any]) -> tuple[float, ...]:
     """Multiples of ``stepWeight`` until ``maxWeight`` (100 by default) is reached, else ``stepWeights``."""
     if _read_integer(analysis.get("iterations")):
         return ()  # blue/green or A/B testing, for which Flagger ignores the steps
-    step, maximum = _read_integer(analysis.get("stepWeight")), _read_integer(analysis.get("maxWeight")) or 100
+    step = _read_integer(analysis.get("stepWeight"))
+    maximum = _read_integer(analysis.get("maxWeight")) or 100
     if step and step > 0:
         return tuple(float(min(weight, 100)) for weight in range(step, min(maximum, 100) + step, step))
     return tuple(sorted(float(weight) for weight in sequence(analysis.get("stepWeights")) if isinstance(weight, int)))
@@ -304,7 +307,8 @@ def read_webhook_url(webhook: Mapping[str, Any]) -> str:
 
 
 def calls_pullback(webhook: Mapping[str, Any]) -> bool:
-    type_, url = read_webhook_type(webhook), read_webhook_url(webhook)
+    type_ = read_webhook_type(webhook)
+    url = read_webhook_url(webhook)
     return url.partition("?")[0].endswith(WEBHOOK_PATH + type_) or find_short_webhook(url) == type_
 
 

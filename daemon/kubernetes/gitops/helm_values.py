@@ -8,7 +8,8 @@ from typing import Any
 from daemon.kubernetes.gitops.ignore_rules import read_yaml
 from daemon.util.parsing.lenient import mapping, sequence, text
 
-_MAX_DEPTH, _MAX_VALUES = 8, 5000
+_MAX_DEPTH = 8
+_MAX_VALUES = 5000
 _WEIGHT_NAME = re.compile(r"(?=.*(?:weight|percent))[\w.-]{1,100}", re.ASCII | re.IGNORECASE)
 _PERCENTAGE = re.compile(r"[0-9]{1,3}(\.[0-9]{1,3})?")
 

@@ -38,7 +38,8 @@ def is_ignored(kind: FollowUpKind, spec: Json, document: Json, pointer: str) -> 
 
 def add_shared_rules(spec: Json, config_map: Json, document: Json) -> Json:
     """The ``spec`` of an Application with the rules that ``argocd-cm`` has for all objects of this kind."""
-    data, identity = mapping(config_map.get("data")), _read_identity(document)
+    data = mapping(config_map.get("data"))
+    identity = _read_identity(document)
     name = f"{identity['group']}/{identity['kind']}".lstrip("/")
     texts = [data.get(f"{_SHARED_RULES}.ignoreDifferences.{one}") for one in (name.replace("/", "_"), "all")]
     older_form = read_yaml(data.get(_SHARED_RULES))
@@ -104,7 +105,8 @@ def _split_jq_path(expression: str) -> list[str]:
 
 
 def _list_flux_paths(holder: Json, document: Json) -> Iterator[list[str]]:
-    identity, metadata = _read_identity(document), mapping(document.get("metadata"))
+    identity = _read_identity(document)
+    metadata = mapping(document.get("metadata"))
     for rule in map(mapping, sequence(holder.get("ignore"))):
         target = string_map(rule.get("target"))
         if all(_matches(target.get(key, ""), value) for key, value in identity.items()) and all(

@@ -57,7 +57,9 @@ async def find_field_owner(
     without the labels or annotations of a GitOps controller. After a failed read, ``undo`` is unknown.
     """
     fields = kind.read_metadata(text(document.get("kind")), document)
-    target, labels, annotations = fields["ref"], fields["labels"], fields["annotations"]
+    target = fields["ref"]
+    labels = fields["labels"]
+    annotations = fields["annotations"]
     for owner in field_owner.find_named_owners(target, labels, annotations, argocd_namespace):
         if not _has_deployed(owner, document) or not _is_in_git(owner, document, pointer):
             continue
@@ -118,7 +120,8 @@ def _has_deployed(owner: GitOpsOwner, document: Mapping[str, Any]) -> bool:
 
 
 def _is_in_git(owner: GitOpsOwner, document: Mapping[str, Any], pointer: str) -> bool:
-    entries, path = _list_entries(owner, document), split_pointer(pointer)
+    entries = _list_entries(owner, document)
+    path = split_pointer(pointer)
     is_server_side = any(one.get("operation") == "Apply" for one in entries)
     if pointer == "/spec/selector":
         return is_server_side  # it replaces the selector of a Service, while a client-side apply keeps added labels
@@ -139,7 +142,8 @@ def _contains(value: object, path: list[str]) -> bool:
 
 
 def _judge(state: GitOpsState, spec: Mapping[str, Any], document: Mapping[str, Any], pointer: str) -> Undo:
-    metadata, owner_kind = mapping(document.get("metadata")), state.owner.kind
+    metadata = mapping(document.get("metadata"))
+    owner_kind = state.owner.kind
     marks = string_map(metadata.get("labels")) | string_map(metadata.get("annotations"))
     prefix = f"{field_owner.API_GROUPS[owner_kind]}/"
     options = {key.removeprefix(prefix): value.lower() for key, value in marks.items() if key.startswith(prefix)}
@@ -167,7 +171,8 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
         inactive_reason = "has no self-healing: a person or a commit has synced it"
     else:
         value = spec.get("suspend")
-        is_reconciling, inactive_reason = value is not True, "is suspended already"
+        is_reconciling = value is not True
+        inactive_reason = "is suspended already"
     drift_mode = mapping(spec.get("driftDetection")).get("mode")
     is_synced = route is not None and _find_resource(fields["status"], route).get("status") == "Synced"
     return GitOpsState(
@@ -214,7 +219,8 @@ def _find_application_set(document: Mapping[str, Any]) -> str:
 
 def _find_resource(status: Mapping[str, Any], ref: RouteRef) -> Mapping[str, Any]:
     """The entry of an object in the status of an Application."""
-    listed, identity = map(mapping, sequence(status.get("resources"))), (ref.kind, ref.namespace, ref.name)
+    listed = map(mapping, sequence(status.get("resources")))
+    identity = (ref.kind, ref.namespace, ref.name)
     return next((one for one in listed if (one.get("kind"), one.get("namespace"), one.get("name")) == identity), {})
 
 

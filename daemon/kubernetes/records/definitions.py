@@ -53,7 +53,8 @@ class DefinitionCheck:
             seconds = self._retry_seconds
             with contextlib.suppress(errors.ExternalError):  # the informers report an API server that does not answer
                 problem = await describe_outdated(self._client)
-                before, self.warning = self.warning, problem and f"{problem}; run `{UPDATE_COMMAND}`"
+                before = self.warning
+                self.warning = problem and f"{problem}; run `{UPDATE_COMMAND}`"
                 if not problem:
                     seconds = _RECHECK_SECONDS
                 elif self.warning != before:

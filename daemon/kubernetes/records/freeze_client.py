@@ -21,7 +21,9 @@ _MAX_REQUESTS = 20
 @object_parser("Freeze")
 def read_freeze(document: Mapping[str, Any]) -> Freeze:
     """An object without a request freezes too."""
-    metadata, spec, status = document["metadata"], mapping(document.get("spec")), mapping(document.get("status"))
+    metadata = document["metadata"]
+    spec = mapping(document.get("spec"))
+    status = mapping(document.get("status"))
     return Freeze(
         namespace=metadata.get("namespace", ""),
         requests=msgspec.convert(spec.get("requests") or [{}], tuple[Request, ...]),

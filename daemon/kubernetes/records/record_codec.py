@@ -141,7 +141,8 @@ def _is_list(kind: Any) -> bool:
 @_converter.register_structure_hook_factory(_is_list)
 def _build_list_reader(kind: Any) -> Callable[[Any, Any], Any]:
     entry_kind = typing.get_args(kind)[0]
-    read_entry, key = _converter.get_structure_hook(entry_kind), _KEYS.get(entry_kind)
+    read_entry = _converter.get_structure_hook(entry_kind)
+    key = _KEYS.get(entry_kind)
     limit = json_reader.MAX_VALUES if entry_kind in {route.OriginalValue, route.WeightChange} else _MAX_ENTRIES
     has_sections = _is_section(entry_kind)
 

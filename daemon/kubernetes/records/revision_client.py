@@ -116,7 +116,8 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
     """Parses an object. Unknown and unreadable values are left out."""
     document = records.upgrade_revision(document)
     metadata = document["metadata"]
-    spec, status = read_mapping(document, "spec"), read_mapping(document, "status")
+    spec = read_mapping(document, "spec")
+    status = read_mapping(document, "status")
     namespace = metadata.get("namespace", "")
     canary_name = read_text(read_mapping(spec, "canaryRef"), "name")
     record = CanaryRevision(

@@ -114,7 +114,9 @@ def read_outline(raw: msgspec.Raw) -> Outline | None:
             json_reader.loads(record.status.opt_in_rules, depth=_MAX_RULE_DEPTH)
     except ValueError, RecursionError:
         return None
-    metadata, spec, status = record.metadata, record.spec, record.status
+    metadata = record.metadata
+    spec = record.spec
+    status = record.status
     if status.phase not in ENDED_PHASES or spec.template_hash.startswith(CONFIGURATION_PREFIX):
         return None
     gates = [check.gate for check in status.checks]

@@ -190,7 +190,8 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
     """Parses an object that Pullback or a person has created. A field of an unexpected type counts as empty."""
     document = records.upgrade_rollback(document)
     metadata = document["metadata"]
-    spec, status = read_mapping(document, "spec"), read_mapping(document, "status")
+    spec = read_mapping(document, "spec")
+    status = read_mapping(document, "status")
     annotations = read_text_mapping(metadata, "annotations")
     namespace = metadata.get("namespace", "")
     created_at = status_fields.read_creation_time(metadata)

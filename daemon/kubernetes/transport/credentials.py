@@ -106,7 +106,8 @@ class ExecPlugin:
             _plugin_answers.pop(self._key, None)
 
     async def _run(self) -> Mapping[str, Any]:
-        plugin, mode = self._plugin, self._plugin.get("interactiveMode")
+        plugin = self._plugin
+        mode = self._plugin.get("interactiveMode")
         is_interactive = mode != "Never" and sys.stdin is not None and sys.stdin.isatty()
         if mode == "Always" and not is_interactive:
             raise errors.Unavailable(f"{self._name} has interactiveMode Always, and standard input is not a terminal")

@@ -108,7 +108,8 @@ def _read_pod_namespace() -> str:
 
 
 def _service_account(namespace: str) -> Context:
-    host, port = os.environ["KUBERNETES_SERVICE_HOST"], os.environ.get("KUBERNETES_SERVICE_PORT") or "443"
+    host = os.environ["KUBERNETES_SERVICE_HOST"]
+    port = os.environ.get("KUBERNETES_SERVICE_PORT") or "443"
     server = f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}"
     cluster = {"server": server, "certificate-authority": str(SERVICE_ACCOUNT / "ca.crt")}
     return Context(cluster, {"tokenFile": str(SERVICE_ACCOUNT / "token")}, namespace)

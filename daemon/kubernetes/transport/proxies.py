@@ -13,7 +13,8 @@ def find_proxy(server: str, environment: Mapping[str, str]) -> str | None:
 
     url = urllib.parse.urlsplit(server)
     proxy = read(f"{url.scheme}_proxy")
-    host, port = url.hostname or "", url.port or (443 if url.scheme == "https" else 80)
+    host = url.hostname or ""
+    port = url.port or (443 if url.scheme == "https" else 80)
     exceptions = ["127.0.0.0/8", "::1", *read("no_proxy").lower().split(",")]
     if not proxy or host == "localhost" or any(_matches(one.strip(), host, port) for one in exceptions):
         return None

@@ -123,10 +123,12 @@ def _decode_fields(raw: bytes | msgspec.Raw, struct: type[Any]) -> Any:
 def _decode_object(raw: msgspec.Raw) -> ReceivedObject:
     encoded = json_reader.Document(raw)
     try:
-        document, problem = encoded.decode(), ""
+        document = encoded.decode()
+        problem = ""
         metadata = msgspec.convert(document, _Object).metadata
     except (json_reader.MalformedJsonError, msgspec.ValidationError) as error:
-        document, problem = {}, str(error)
+        document = {}
+        problem = str(error)
         try:
             metadata = _decode_fields(raw, _Object).metadata
         except json_reader.MalformedJsonError:
@@ -235,7 +237,8 @@ async def read_lines(content: aiohttp.StreamReader, max_bytes: int) -> AsyncIter
         for part in line_ends:
             size += len(part)
             line = b"".join([*parts, part]) if size <= max_bytes else None
-            parts, size = [], 0
+            parts = []
+            size = 0
             if line is None or line.strip():
                 yield line
         size += len(rest)

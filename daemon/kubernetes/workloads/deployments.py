@@ -64,7 +64,8 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     template = spec.get("template") or {}
     pod_spec = template.get("spec") or {}
     images = _read_images(pod_spec, "containers")
-    pods, hash_ = _count_pods(metadata, spec, status), template_hash(template)
+    pods = _count_pods(metadata, spec, status)
+    hash_ = template_hash(template)
     annotations = string_map(metadata.get("annotations"))
     revert = _read_revert(annotations)
     revision = status.get("currentPodHash") if pods.is_observed else None
@@ -114,7 +115,8 @@ def read_max_unavailable(document: Mapping[str, Any]) -> int:
         limit = mapping(strategy.get(kind)).get("maxUnavailable", limit)
     if (parsed := re.fullmatch(r"(\d{1,9})(%?)", str(limit))) is None:
         return 0  # the definition of a Rollout allows any text
-    number, is_percentage = int(parsed[1]), bool(parsed[2])
+    number = int(parsed[1])
+    is_percentage = bool(parsed[2])
     return _read_count(spec, "replicas") * number // 100 if is_percentage else number
 
 

@@ -24,7 +24,8 @@ class KubernetesFallbackClient:
     async def redirect_service(self, canary: CanaryRef, namespace: str, service: str, stable: str) -> None:
         canary_service = await self._client.get(SERVICES, namespace, service)
         stable_service = await self._client.get(SERVICES, namespace, stable)
-        selector, stable_selector = _read_selector(canary_service), _read_selector(stable_service)
+        selector = _read_selector(canary_service)
+        stable_selector = _read_selector(stable_service)
         if selector == stable_selector:
             return
         difference = _describe_difference(canary_service, stable_service)
@@ -51,11 +52,13 @@ def _read_selector(service: Mapping[str, Any]) -> dict[str, Any]:
 
 def _describe_difference(canary_service: Mapping[str, Any], stable_service: Mapping[str, Any]) -> str:
     """Why requests would fail after a redirect. Empty if they would not."""
-    canary_spec, stable_spec = mapping(canary_service.get("spec")), mapping(stable_service.get("spec"))
+    canary_spec = mapping(canary_service.get("spec"))
+    stable_spec = mapping(stable_service.get("spec"))
     for spec, name in ((canary_spec, "the canary's Service"), (stable_spec, "the stable Service")):
         if spec.get("type") == "ExternalName" or not spec.get("selector"):
             return f"{name} selects no pods"
-    canary_ports, stable_ports = _read_ports(canary_spec), _read_ports(stable_spec)
+    canary_ports = _read_ports(canary_spec)
+    stable_ports = _read_ports(stable_spec)
     return f"ports {canary_ports}, expected {stable_ports}" if canary_ports != stable_ports else ""
 
 

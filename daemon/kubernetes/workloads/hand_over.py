@@ -44,7 +44,8 @@ async def to_appliers(
     client: KubernetesClient, actor: Actor, resource: Resource, written: _Json, appliers: Sequence[str]
 ) -> None:
     """``written`` is the answer to the write. That write is complete, so an error here must not repeat it."""
-    namespace, name = written["metadata"]["namespace"], written["metadata"]["name"]
+    namespace = written["metadata"]["namespace"]
+    name = written["metadata"]["name"]
 
     async def attempt() -> None:
         operations = _plan_transfer(await client.get(resource, namespace, name), appliers[0], mark={})

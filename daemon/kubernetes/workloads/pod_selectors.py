@@ -38,7 +38,8 @@ async def read_selected_labels(client: KubernetesClient, canary: Canary, *docume
     selectors = await read_service_selectors(client, canary.workload_namespace)
     names = set(canary.subset_label_names)
     for document in documents:
-        labels, own = read_labels(document["spec"]["template"]), mapping(document["spec"].get("selector"))
+        labels = read_labels(document["spec"]["template"])
+        own = mapping(document["spec"].get("selector"))
         names.update(mapping(own.get("matchLabels")), (one["key"] for one in sequence(own.get("matchExpressions"))))
         for selector in [labels] if selectors is None else selectors.values():
             names.update(selector if selector.items() <= labels.items() else ())

@@ -17,7 +17,8 @@ _MAX_PORTS = 100
 
 @object_parser("Service")
 def read_service(document: Mapping[str, Any]) -> ServiceSpec:
-    metadata, spec = document["metadata"], mapping(document.get("spec"))
+    metadata = document["metadata"]
+    spec = mapping(document.get("spec"))
     ports = map(mapping, sequence(spec.get("ports"))[:_MAX_PORTS])
     annotations = string_map(metadata.get("annotations"))
     return ServiceSpec(

@@ -61,7 +61,8 @@ async def _change_subsets(client: KubernetesClient, canary: Canary, cluster_doma
         return frozenset()
     without_subsets = dataclasses.replace(canary, subset_label_names=frozenset())
     fixed = await pod_selectors.read_selected_labels(client, without_subsets, documents[canary.stable_workload])
-    names, pods = find_version_labels(canary) - fixed, {name: _read_pods(one) for name, one in documents.items()}
+    names = find_version_labels(canary) - fixed
+    pods = {name: _read_pods(one) for name, one in documents.items()}
     stable = pods.pop(canary.stable_workload)
     if not names or any(stable.selector.items() <= one.labels.items() for one in pods.values()):
         return frozenset()

@@ -16,7 +16,8 @@ from daemon.monitoring.alertmanager import alert_routing, time_intervals
 from daemon.util.parsing.matchers import Matcher
 from daemon.util.parsing.patterns import Pattern
 
-_DEFAULT_RECEIVER, _WATCHDOG_SUFFIX = "pullback", "-watchdog"
+_DEFAULT_RECEIVER = "pullback"
+_WATCHDOG_SUFFIX = "-watchdog"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -183,7 +183,8 @@ def describe_validation_error(error: pydantic.ValidationError) -> str:
 # The response is converted to webhooks and parsed in the same way, so that a polled alert equals that of a webhook.
 # Only the API shows silenced and inhibited alerts.
 
-_PATH, _STATUS_PATH = "/api/v2/alerts", "/api/v2/status"
+_PATH = "/api/v2/alerts"
+_STATUS_PATH = "/api/v2/status"
 _MAX_BODY_BYTES = 16 * 1024 * 1024
 """Bytes of one peer's response, enough for 20,000 alerts. Python needs five times this memory for each peer."""
 _MAX_JSON_VALUES = 2_000_000

@@ -44,7 +44,8 @@ def _contains(interval: Mapping[str, Any], now: datetime.datetime) -> bool:
         ranges = [[_read_number(end, last_day) for end in text.split(":")] for text in list_texts(interval, field)]
         if ranges and not any(ends[0] <= value <= ends[-1] for ends in ranges):
             return False
-    minute, times = 60 * time.hour + time.minute, [one for _, one in list_mappings(interval, "times")]
+    minute = 60 * time.hour + time.minute
+    times = [one for _, one in list_mappings(interval, "times")]
     return not times or any(_read_minute(one["start_time"]) <= minute < _read_minute(one["end_time"]) for one in times)
 
 

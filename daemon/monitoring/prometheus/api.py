@@ -95,7 +95,8 @@ class PrometheusApi:
         return self._is_shared
 
     async def _send(self, method: str, path: str, parameters: Mapping[str, str], max_bytes: int) -> HttpResponse:
-        headers, tls = self._access.read_headers("Prometheus"), self._access.read_tls("Prometheus")
+        headers = self._access.read_headers("Prometheus")
+        tls = self._access.read_tls("Prometheus")
         base = without_credentials(self._url) if "Authorization" in headers else self._url
         is_get = method == "GET"
         try:

@@ -42,7 +42,8 @@ from daemon.monitoring.request_metrics.families import ISTIO, Family, select_any
 from daemon.util import errors
 from daemon.util.parsing.lenient import at
 
-_MIN_WINDOW_SECONDS, _SCRAPE_JITTER_SECONDS = 60.0, 5.0
+_MIN_WINDOW_SECONDS = 60.0
+_SCRAPE_JITTER_SECONDS = 5.0
 _MONITORING_RATE = 5.0
 """Requests per second that probes and reads of metrics can cause in one pod, if no label tells them apart."""
 _UNCLEAR_SECONDS = 30.0
@@ -94,7 +95,8 @@ class DescribedCanaryMetrics(PrometheusCanaryMetrics):
 
 def _chart_query(metric: ChartMetric, source: DescribedSource, seconds: float) -> str:
     """Empty for a percentile without a histogram."""
-    found, window = source.description, f"{math.ceil(seconds * 1000)}ms"
+    found = source.description
+    window = f"{math.ceil(seconds * 1000)}ms"
     if metric is ChartMetric.REQUESTS:
         return sum_requests(found.counters, source.matchers, window)
     if metric is ChartMetric.ERRORS:

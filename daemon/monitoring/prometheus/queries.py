@@ -229,7 +229,8 @@ def _any_of(values: Iterable[str]) -> str:
 def on_grid(values: Iterable[Any], span: ChartRange) -> Points:
     points: Points = [None] * span.points
     for at, value in values:
-        position, number = round((float(at) - span.start) / span.step), float(value)
+        position = round((float(at) - span.start) / span.step)
+        number = float(value)
         if 0 <= position < len(points) and math.isfinite(number):
             points[position] = number
     return points

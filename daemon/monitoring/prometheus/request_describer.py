@@ -13,7 +13,8 @@ from daemon.monitoring.request_metrics.families import Family
 from daemon.monitoring.request_metrics.spellings import Series
 from daemon.util import errors
 
-_FOUND_SECONDS, _MISSING_SECONDS = 300.0, 60.0
+_FOUND_SECONDS = 300.0
+_MISSING_SECONDS = 60.0
 """How long an answer is used."""
 _MAX_ANSWERS = 10_000
 _MAX_QUERIES = 4
@@ -32,7 +33,8 @@ class RequestDescriber:
 
     async def describe(self, canary: Canary) -> RequestDescription | None:
         """None if no series describe it. Raises ExternalError if Prometheus does not answer."""
-        key, now = (str(canary.ref), canary.uid), asyncio.get_running_loop().time
+        key = (str(canary.ref), canary.uid)
+        now = asyncio.get_running_loop().time
         async with self._queries:
             found, until = self._answers.get(key, (None, -math.inf))
             if now() >= until:

@@ -180,7 +180,8 @@ def evaluate_constant(expression: Expression) -> float | None:
         case Number():
             return expression.value
         case Binary():
-            left, right = evaluate_constant(expression.left), evaluate_constant(expression.right)
+            left = evaluate_constant(expression.left)
+            right = evaluate_constant(expression.right)
             if left is None or right is None:
                 return None
             try:
@@ -319,7 +320,8 @@ def _find_call_labels(expression: Call, recorded: RecordedLabels) -> Labels:
 
 
 def _find_binary_labels(expression: Binary, recorded: RecordedLabels) -> Labels:
-    left, right = find_labels(expression.left, recorded), find_labels(expression.right, recorded)
+    left = find_labels(expression.left, recorded)
+    right = find_labels(expression.right, recorded)
     if expression.operator == "or":
         return left.intersect(right)
     if expression.operator in SET_OPERATORS:

@@ -39,7 +39,8 @@ def fill(template: str, values: Mapping[str, str]) -> str:
     parts: list[str] = []
     end = 0
     for literal in _LITERAL.finditer(template):
-        before, text = template[end : literal.start()], literal[0]
+        before = template[end : literal.start()]
+        text = literal[0]
         is_pattern = before.rstrip().endswith(("=~", "!~"))
         parts.append(_substitute(before, values, _check_unquoted))
         if literal["comment"] is None:

@@ -30,14 +30,16 @@ INTERVAL = 15
 _UNKNOWN_SCRAPE_SECONDS = 30
 _INLINED = ("successes:", "twin_error_ratio:", "stable_error_ratio:long", "stable_pods")
 """Records that few rules use, and whose earlier values none needs."""
-_PAUSE_SECONDS, _PAUSE_AGAIN_SECONDS = 120, 1800
+_PAUSE_SECONDS = 120
+_PAUSE_AGAIN_SECONDS = 1800
 """A bounded latency alert fires for less than the first time within the second."""
 CHANCE = 3
 """Subtracted from the square root of the errors. This is 6 standard deviations of independent errors, and 3.5 of
 errors that come in threes."""
 USUAL_RATIO = 0.005
 """Stable can have too few requests to show its usual errors."""
-USUAL_CHANGE, CHANGE_FACTOR = 0.01, 2.5
+USUAL_CHANGE = 0.01
+CHANGE_FACTOR = 2.5
 """If the error ratio of stable changes by more than the first, the second times the excess is explained too. The
 windows of the versions differ by up to one scrape, so they contain different parts of an outage."""
 
@@ -97,7 +99,8 @@ def rule_groups(
     Mimir allows 20 rules in a group, and only those of one group run in order. So all that a rollback needs is in one.
     ``callers`` are the other namespaces whose proxies count.
     """
-    subject, name = OneCanary(description, options.kept), f"pullback-canary-{description.namespace}-{description.name}"
+    subject = OneCanary(description, options.kept)
+    name = f"pullback-canary-{description.namespace}-{description.name}"
     timing = _Timing(max(INTERVAL, round(description.scrape_seconds) or _UNKNOWN_SCRAPE_SECONDS))
     errors = _errors(subject, timing, options.thresholds)
     latency = list(_latency(subject, timing, options.thresholds.latency_ratio, excuses_warm_up=True))
@@ -112,7 +115,8 @@ def rule_groups(
 
 def build_group(name: str, subject: Subject, scrape_seconds: int) -> dict[str, Any]:
     """With all records, for the shipped files."""
-    timing, thresholds = _Timing(max(INTERVAL, scrape_seconds)), RuleThresholds()
+    timing = _Timing(max(INTERVAL, scrape_seconds))
+    thresholds = RuleThresholds()
     latency = _latency(subject, timing, thresholds.latency_ratio, excuses_warm_up=False)
     of_mesh = _unanswered(subject, timing, 'reporter="source"') if unanswered.applies_to(subject) else []
     *records, slow, fast = _errors(subject, timing, thresholds)
@@ -124,7 +128,8 @@ def _group(name: str, rules: Sequence[Rule]) -> dict[str, Any]:
 
 
 def _errors(subject: Subject, timing: _Timing, thresholds: RuleThresholds) -> list[Rule]:
-    slow, fast = thresholds.error_rate, thresholds.fast_error_rate
+    slow = thresholds.error_rate
+    fast = thresholds.fast_error_rate
     return [
         *_count(subject, timing),
         *(_record(subject, name, expression) for name, expression in subject.find_stable_pods()),
@@ -139,7 +144,8 @@ def _inline(subject: Subject, rules: Sequence[Rule], inlined: dict[str, str]) ->
     """Replaces the records ``_INLINED`` by their expressions, which it adds to ``inlined``."""
     kept = []
     for rule in rules:
-        expression, name = rule["expr"], rule.get("record", "").removeprefix(subject.prefix)
+        expression = rule["expr"]
+        name = rule.get("record", "").removeprefix(subject.prefix)
         for selector, replacement in inlined.items():
             expression = expression.replace(selector, replacement)
         if name.startswith(_INLINED):
@@ -155,7 +161,8 @@ def _count(subject: Subject, timing: _Timing) -> Iterator[Rule]:
         for name in ("requests", "successes"):
             counted = count_requests(counters, subject.matchers, _duration(seconds), successes=name != "requests")
             yield _record(subject, f"{name}:{window}", _by_revision(subject, "sum", counted))
-        requests, successes = subject.series(f"requests:{window}"), subject.series(f"successes:{window}")
+        requests = subject.series(f"requests:{window}")
+        successes = subject.series(f"successes:{window}")
         yield _record(subject, f"errors:{window}", f"{requests}\n- ({successes} or {requests} * 0)")
     times = "\nor ".join(f"timestamp({templates.select(one.name, subject.matchers)})" for one in subject.counters)
     yield _record(subject, "scraped_at:oldest", _by_revision(subject, "min", times))
@@ -164,9 +171,11 @@ def _count(subject: Subject, timing: _Timing) -> Iterator[Rule]:
 
 def _compare(subject: Subject, timing: _Timing) -> Iterator[Rule]:
     """The values of stable, under the labels of its canary."""
-    by, is_stable = f"by ({subject.workload_keys})", subject.stable_matcher
+    by = f"by ({subject.workload_keys})"
+    is_stable = subject.stable_matcher
     for window in timing.windows:
-        errors, requests = f"errors:{window}", subject.series(f"requests:{window}")
+        errors = f"errors:{window}"
+        requests = subject.series(f"requests:{window}")
         if is_stable:
             ratio = f"sum {by} ({subject.series(errors, is_stable)})\n/ sum {by} ({requests} > 0)"
             idle = f"group {by} ({subject.series('scraped_at:oldest', is_stable)}) * 0"
@@ -177,13 +186,15 @@ def _compare(subject: Subject, timing: _Timing) -> Iterator[Rule]:
 
 
 def _confirm(subject: Subject, timing: _Timing) -> Iterator[Rule]:
-    on, recent = f"on ({subject.keys}) group_left ()", subject.series("stable_error_ratio:fast")
+    on = f"on ({subject.keys}) group_left ()"
+    recent = subject.series("stable_error_ratio:fast")
     terms = []
     for window, seconds in timing.windows.items():
         errors, requests, stable = (
             subject.series(f"{one}:{window}") for one in ("errors", "requests", "stable_error_ratio")
         )
-        certain, explained = f"certain_error_ratio:{window}", f"explained_error_ratio:{window}"
+        certain = f"certain_error_ratio:{window}"
+        explained = f"explained_error_ratio:{window}"
         yield _record(subject, certain, f"(sqrt({errors} > {CHANCE**2}) - {CHANCE}) ^ 2 / {requests}")
         span = _duration(seconds + timing.delays[-1] + timing.scrape)
         change = f"max_over_time({recent}[{span}])\n    - min_over_time({recent}[{span}]) - {USUAL_CHANGE} > 0"
@@ -193,7 +204,8 @@ def _confirm(subject: Subject, timing: _Timing) -> Iterator[Rule]:
             offset = f" offset {_duration(delay)}" if delay else ""
             term = f"{subject.series(certain)}{offset} > {on} {subject.joined(explained)}"
             if delay != timing.delays[-1]:  # a pod that is not scraped any more must not prevent the alert
-                newest, oldest = subject.joined("scraped_at:newest"), subject.joined("stable_scraped_at")
+                newest = subject.joined("scraped_at:newest")
+                oldest = subject.joined("stable_scraped_at")
                 term += f"\n  and {newest}{offset} <= {on} {oldest}"
             terms.append(term)
     yield _record(subject, "confirmed_errors", "\nor ".join(terms))
@@ -202,14 +214,16 @@ def _confirm(subject: Subject, timing: _Timing) -> Iterator[Rule]:
 def _error_alert(
     subject: Subject, timing: _Timing, name: str, window: str, *, requests: int, errors: int, difference: float
 ) -> Rule:
-    failed, every = subject.joined(f"errors:{window}"), subject.joined(f"requests:{window}")
+    failed = subject.joined(f"errors:{window}")
+    every = subject.joined(f"requests:{window}")
     # The Helm chart replaces the thresholds, and expects them at the end of a line.
     expression = (
         f"{failed} / {every}\nunless {subject.series('stable_pods')}\nand {every} >= {requests}\n"
         f"and {failed} >= {errors}\nand {subject.series('confirmed_errors')}\nand ({failed} / {every})\n"
         f"  - on ({subject.keys}) group_left () {subject.series(f'stable_error_ratio:{window}')} > {difference}"
     )
-    value, points = "{{ $value | humanizePercentage }}", f"{difference * 100:g} percentage points"
+    value = "{{ $value | humanizePercentage }}"
+    points = f"{difference * 100:g} percentage points"
     annotations = {
         "summary": f"{subject.title} fails {value} of its requests{' (fast burn)' if window == 'fast' else ''}",
         "description": f"{subject.revision_title[0].upper()}{subject.revision_title[1:]} fails {value} of its "
@@ -225,7 +239,8 @@ def _error_alert(
 
 def _unanswered(subject: Subject, timing: _Timing, callers: str) -> list[Rule]:
     """The alert waits for longer than a burst of half a minute stays in its window."""
-    window, wait = timing.windows["fast"], 3 * timing.scrape + 30
+    window = timing.windows["fast"]
+    wait = 3 * timing.scrape + 30
     records, expression = unanswered.compare(subject, callers, _duration(window))
     value = "{{ $value | humanizePercentage }}"
     annotations = {
@@ -242,7 +257,8 @@ def _unanswered(subject: Subject, timing: _Timing, callers: str) -> list[Rule]:
 
 def _bound(subject: Subject, alert: Rule, pending_seconds: int) -> list[Rule]:
     """A firing warning pauses the release, and a canary that is only somewhat slower must ship."""
-    slower, evaluations = subject.series("slower"), (pending_seconds + _PAUSE_SECONDS) // INTERVAL
+    slower = subject.series("slower")
+    evaluations = (pending_seconds + _PAUSE_SECONDS) // INTERVAL
     expression = f"{slower}\nunless count_over_time({slower}[{_duration(_PAUSE_AGAIN_SECONDS)}]) >= {evaluations}"
     annotations = alert["annotations"] | {BOUNDED_ANNOTATION: "true"}
     return [_record(subject, "slower", alert["expr"]), alert | {"expr": expression, "annotations": annotations}]
@@ -257,14 +273,17 @@ def _latency(subject: Subject, timing: _Timing, ratio: float, *, excuses_warm_up
         return
     is_milliseconds = subject.histogram_seconds < 1
     unit, least = ("milliseconds", 5) if is_milliseconds else ("seconds", 0.005)
-    counter, window = subject.counters[0]._replace(name=subject.histogram), _duration(8 * timing.scrape)
+    counter = subject.counters[0]._replace(name=subject.histogram)
+    window = _duration(8 * timing.scrape)
     buckets, every = (
         select_requests((counter,), join(subject.matchers, further), successes=True)[0] for further in ("", 'le="+Inf"')
     )
     is_classic = subject.histogram.endswith("_bucket")
     samples = f"increase({every}[{window}])" if is_classic else f"histogram_count(increase({buckets}[{window}]))"
     yield _record(subject, "latency_samples", _by_revision(subject, "sum", samples))
-    p95, stable, ceiling = f"latency_p95_{unit}", f"stable_latency_p95_{unit}", f"twin_latency_ceiling_{unit}"
+    p95 = f"latency_p95_{unit}"
+    stable = f"stable_latency_p95_{unit}"
+    ceiling = f"twin_latency_ceiling_{unit}"
     rates = _by_revision(subject, "sum", f"rate({buckets}[{window}])", "le")
     yield _record(subject, p95, f"histogram_quantile(0.95, {rates})\nand {subject.series('latency_samples')} >= 100")
     yield _record(subject, stable, subject.of_stable(p95, p95, aggregation="max"))

@@ -22,7 +22,8 @@ Labels = Mapping[str, str]
 
 TARGET_LABELS = ("service", "kubernetes_name", "job")
 """The first of these that a series has can name the Service through which Prometheus has found the pod."""
-_MIN_RESETS, _MIN_RESET_SHARE = 3, 0.1
+_MIN_RESETS = 3
+_MIN_RESET_SHARE = 0.1
 """Of the scrapes of a counter. Restarts of a stable pod cause fewer."""
 
 
@@ -78,7 +79,8 @@ def bypasses_waypoint(canary: Canary, series: Sequence[Labels]) -> bool:
 
 def select_jumping(canary: Canary, counter: str) -> str:
     """PromQL that has a result if the counter of a stable pod keeps falling: each scrape reaches another worker."""
-    names, terms = find_names(canary, Naming.POD), []
+    names = find_names(canary, Naming.POD)
+    terms = []
     for place in (one for one in PLACES if one.naming is Naming.POD):
         revision = match(place.label, f".*-{escape(canary.promoted_revision)}-.*") if is_rollout(canary) else ""
         matchers = join(select_place(place, canary.workload_namespace, names[1] if names else ""), revision)

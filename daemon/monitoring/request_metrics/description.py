@@ -15,7 +15,8 @@ from daemon.monitoring.request_metrics import families
 from daemon.monitoring.request_metrics.families import Family
 
 HASH_LABEL = "rollouts_pod_template_hash"
-HASH_PATTERN, SUFFIX_PATTERN = "[a-hj-np-tv-z0-9]{5,10}", "[a-z0-9]{5}"
+HASH_PATTERN = "[a-hj-np-tv-z0-9]{5,10}"
+SUFFIX_PATTERN = "[a-z0-9]{5}"
 """The parts that Kubernetes adds to the name of a workload."""
 CLUSTER_LABELS = ("cluster", "cluster_id", "cluster_name", "k8s_cluster", "k8s_cluster_name", "kubernetes_cluster")
 USUAL_PATHS = "metrics|health[yz]?|readyz?|livez"
@@ -145,7 +146,8 @@ def select_place(place: Place, namespace: str, names: str) -> str:
 def find_names(canary: Canary, naming: Naming) -> tuple[str, str] | None:
     """Regular expressions for the canary and for stable. None if they have no such names."""
     if naming is Naming.SERVICE:
-        new, old = canary.canary_service, canary.stable_service
+        new = canary.canary_service
+        old = canary.stable_service
         return (escape(new), escape(old)) if new and old and new != old else None
     new, old = (canary.ref.name,) * 2 if is_rollout(canary) else (canary.workload, canary.stable_workload)
     if not new or not old:

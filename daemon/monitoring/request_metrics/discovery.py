@@ -24,7 +24,8 @@ from daemon.monitoring.request_metrics.families import Family, Outcome
 from daemon.monitoring.request_metrics.spellings import NAME_LABEL, Series, Spellings, escape_exposition
 from daemon.util import errors
 
-_SCRAPE_SECONDS, _PLACE = "pullback_scrape_seconds", "pullback_place"
+_SCRAPE_SECONDS = "pullback_scrape_seconds"
+_PLACE = "pullback_place"
 _VERSION_LABELS = ("destination_version", "version")
 _ALL_PLACES = (*PLACES, DOTTED_POD)
 _MAX_UNKNOWN = 0.001
@@ -35,7 +36,8 @@ _SAMPLE = re.compile(r'\s*([\w:]+)\s*\{((?:[^"}]|"(?:[^"\\]|\\.)*")*)\}\s*([\d.e
 
 def discovery_queries(canary: Canary, custom: Sequence[Family] = ()) -> list[str]:
     """Instant queries for ``describe_series``. Empty if the workloads of the canary are unknown."""
-    known, parts = (*custom, *families.FAMILIES), []
+    known = (*custom, *families.FAMILIES)
+    parts = []
     for place, matchers in _select_places(canary, PLACES):
         names = _metric_names((families.ISTIO,) if place.reporter else known)
         selector = f"{{{match('__name__', '|'.join(sorted(names)))}, {matchers}}}"
@@ -47,7 +49,8 @@ def discovery_queries(canary: Canary, custom: Sequence[Family] = ()) -> list[str
 
 def exact_queries(canary: Canary, custom: Sequence[Family] = ()) -> list[str]:
     """The same for Google's Managed Service for Prometheus, which accepts no regular expression for a name."""
-    known, parts = (*custom, *families.FAMILIES), []
+    known = (*custom, *families.FAMILIES)
+    parts = []
     for place, matchers in _select_places(canary, PLACES):
         names = sorted(_metric_names((families.ISTIO,) if place.reporter else known))
         named = (f'label_replace({templates.select(one, matchers)}, "{NAME_LABEL}", "{one}", "", "")' for one in names)
@@ -123,7 +126,8 @@ def describe_series(
         # With a Service for each version, the rules about gateways count the other requests.
         series = [one for one in series if one[0].get("reporter") != "waypoint"]
     for number, place in enumerate(_ALL_PLACES):
-        names, scrape = find_names(canary, place.naming), scrapes.get(str(number), 0.0)
+        names = find_names(canary, place.naming)
+        scrape = scrapes.get(str(number), 0.0)
         own = [one for one in series if names and _is_at(one[0], place, canary, names)]
         try:
             if own and (found := _describe(canary, place, own, probe_paths, custom, scrape)):

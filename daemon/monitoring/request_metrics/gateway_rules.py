@@ -77,7 +77,8 @@ class GatewayRules:
     ) -> None:
         self._gateways = gateways
         self._scrape = max(INTERVAL, round(scrape_seconds))
-        self._namespace, self._name = gateways[0].canary.namespace, name
+        self._namespace = gateways[0].canary.namespace
+        self._name = name
         self._keys = join(*options.kept, "canary")
         self._difference = options.thresholds.error_rate
 
@@ -120,7 +121,8 @@ class GatewayRules:
 
     def _count_forms(self, gateway: GatewaySeries, status: str, *, stable: bool) -> Iterator[str]:
         """A new series counts with its whole value if its gateway was scraped before, which those of stable show."""
-        offset, selectors = f"offset {self._scrape}s", gateway.select(stable=stable, further=status)
+        offset = f"offset {self._scrape}s"
+        selectors = gateway.select(stable=stable, further=status)
         of_stable = itertools.cycle(gateway.select(stable=True))
         for form, series, known in zip(gateway.forms(stable=stable), selectors, of_stable, strict=False):
             term = (
@@ -142,7 +144,8 @@ class GatewayRules:
             for window in _WINDOWS
         )
         canary, stable = (self._ratio("errors", track, "slow") for track in ("canary", "stable"))
-        value, points = "{{ $value | humanizePercentage }}", f"{self._difference * 100:g} percentage points"
+        value = "{{ $value | humanizePercentage }}"
+        points = f"{self._difference * 100:g} percentage points"
         return {
             "alert": "CanaryHighErrorRate",
             "expr": f"{canary}\n  > on ({self._keys}) group_left () {stable} + {self._difference}\n"

@@ -87,8 +87,10 @@ class OneCanary(Subject):
         self.keys = join(*kept, "namespace, canary")
         self.workload_keys = join(self.keys, "track")
         self._description = description
-        self.counters, self.matchers = description.counters, description.select_both()
-        self.histogram, self.histogram_seconds = description.histogram, description.histogram_seconds
+        self.counters = description.counters
+        self.matchers = description.select_both()
+        self.histogram = description.histogram
+        self.histogram_seconds = description.histogram_seconds
         self.alert_labels = shared_rules.label_alerts(description.namespace, description.name)
         self.scope = join(
             match_exactly("namespace", description.namespace), shared_rules.select_canaries(description.name)
@@ -133,9 +135,13 @@ class _AllWorkloads(Subject):
     """Canaries that are only known by the names of their workloads, or by ``pullback_canary_active``."""
 
     def __init__(self, namespace: str, workload: str, version: str) -> None:
-        self._namespace, self._workload, self._version = namespace, workload, version
-        self.keys, self.revision_keys = f"{namespace}, {workload}", f"{version}, {HASH_LABEL}"
-        self.workload_keys, self.stable_matcher = self.keys, match(workload, _TWINS)
+        self._namespace = namespace
+        self._workload = workload
+        self._version = version
+        self.keys = f"{namespace}, {workload}"
+        self.revision_keys = f"{version}, {HASH_LABEL}"
+        self.workload_keys = self.keys
+        self.stable_matcher = match(workload, _TWINS)
         self.title = f"Canary {{{{ $labels.{workload} }}}} in {{{{ $labels.{namespace} }}}}"
         self.revision_title = f"version {{{{ $labels.{version} }}}}"
 
@@ -158,7 +164,8 @@ class _AllWorkloads(Subject):
         yield "stable_pods", self._find_known_stable(self.series("releases", 'stable_hash!=""'), self._version)
 
     def of_stable(self, by_name: str, by_revision: str, operation: str = "", aggregation: str = "min") -> str:
-        workload, by = self._workload, f"by ({self.keys})"
+        workload = self._workload
+        by = f"by ({self.keys})"
         twins = [
             f"{aggregation} {by} (\n  label_replace({self.series(by_name, match(workload, f'.+-{suffix}'))},\n"
             f'    "{workload}", "{canary}", "{workload}", "(.+)-{suffix}")\n)'
@@ -179,7 +186,8 @@ class MeshWorkloads(_AllWorkloads):
     prefix = "pullback:"
     counters = describe_counter(families.ISTIO, ())
     matchers = match("reporter", SIDECAR.reporter)
-    histogram, histogram_seconds = families.ISTIO.histogram, families.ISTIO.seconds
+    histogram = families.ISTIO.histogram
+    histogram_seconds = families.ISTIO.seconds
 
     def __init__(self) -> None:
         super().__init__(SIDECAR.namespace_label, SIDECAR.label, "destination_version")
@@ -206,7 +214,8 @@ class ApplicationWorkloads(_AllWorkloads):
         (counter,) = describe_counter(family, ({"status": "200", "code": "200"},))
         users = (match(label, f"/({USUAL_PATHS})", negated=True) for label in ("handler", "path", "route"))
         self.counters = (counter._replace(users=join(*users)),)
-        self.histogram, self.histogram_seconds = family.histogram, family.seconds
+        self.histogram = family.histogram
+        self.histogram_seconds = family.seconds
         self.alert_labels = {}
 
     def identify(self, expression: str) -> str:

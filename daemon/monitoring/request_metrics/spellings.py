@@ -58,7 +58,8 @@ class Spellings:
         return dataclasses.replace(found, counters=tuple(map(self._restore, found.counters)), histogram=histogram)
 
     def _restore(self, counter: Counted) -> Counted:
-        name, labels = self._metrics.get(counter.name, counter.name), self._labels.get(counter.name, {})
+        name = self._metrics.get(counter.name, counter.name)
+        labels = self._labels.get(counter.name, {})
         if "." in name:
             labels = {"error_type": "error.type", **labels}  # it appears with the first error
 

@@ -19,7 +19,9 @@ from daemon.monitoring.request_metrics.families import ISTIO
 from daemon.monitoring.request_metrics.rule_subjects import Subject
 
 LABELS = {"counted_by": "mesh"}
-_TIMES_STABLE, _MARGIN, _MIN_REQUESTS = 2, 0.05, 5
+_TIMES_STABLE = 2
+_MARGIN = 0.05
+_MIN_REQUESTS = 5
 THRESHOLD = f"{_MARGIN * 100:g} percentage points above {_TIMES_STABLE} times stable"
 _DISCONNECTED = 'response_code="0", response_flags=~".*DC.*"'
 _UNREACHED = 'response_flags=~".*(UF|UC|UT).*"'
@@ -58,7 +60,8 @@ def compare(subject: Subject, callers: str, window: str) -> tuple[dict[str, str]
     podless = f'sum by ({route}) (increase({ISTIO.counter}{{reporter="source", response_flags="UH"}}[{window}]))'
     by_route = join(subject.workload_keys, route)
     # A load test can go on after the controller has removed the pods.
-    on, scraped = f"on ({subject.workload_keys})", subject.series("scraped_at:oldest")
+    on = f"on ({subject.workload_keys})"
+    scraped = subject.series("scraped_at:oldest")
     removed = f"max_over_time({scraped}[6m])\n    unless {on} {scraped}"
     ejected = (
         f"group by ({subject.workload_keys}) (\n  {count(by_route, callers, during='5m')} > 0\n"

@@ -23,14 +23,13 @@ def roll_back(ref: CanaryRef, text: str = IF_HARMFUL, reason: str = "harms-users
 
 def revert(canary: Canary, revisions: Sequence[CanaryRevision], condition: str = "") -> Advice:
     """Without a command where ``pullback revert`` would refuse. ``condition`` begins with "If"."""
-    command, log = "", canary.configuration
+    command = ""
+    log = canary.configuration
     if commit := config_maps.describe_commit(canary, log.list_needed_changes()):
         step = commit
     elif log.leftover is not None:
-        step, command = (
-            "restore the earlier configuration too.",
-            revert_command(canary, find_last_good(canary, revisions)),
-        )
+        step = "restore the earlier configuration too."
+        command = revert_command(canary, find_last_good(canary, revisions))
     elif has_changed_only_config(canary, revisions):
         step = f"restore the earlier data of {' or '.join(canary.tracked_configs)}."
     elif is_recorded_undo(canary, revisions):

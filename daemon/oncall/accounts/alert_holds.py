@@ -24,7 +24,8 @@ def has_lost_pause(canary: Canary) -> bool:
 
 
 def describe(alerts: Sequence[AlertPause], canary: Canary, weight: float | None) -> Account:
-    names, gap = ", ".join(sorted({alert.alertname for alert in alerts})), _explain_gap(canary)
+    names = ", ".join(sorted({alert.alertname for alert in alerts}))
+    gap = _explain_gap(canary)
     share = f", and {weight:g}% of the requests go to the canary" if weight else ""
     return Account(
         f"{canary.ref}: {names} {'cannot hold' if gap else 'holds'} the release",

@@ -37,7 +37,8 @@ def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Accou
 
 def describe_promoted(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
     """For a version that fails after its promotion. Empty if nothing shows a change of its configuration."""
-    promoted, tracked = canary.configuration.find(canary.release), compare_tracked(canary, revisions)
+    promoted = canary.configuration.find(canary.release)
+    tracked = compare_tracked(canary, revisions)
     sentences = []
     if promoted is not None and promoted.has_new_content:
         is_blocked = any(change.name in canary.configuration.obstacles for change in promoted.changes)

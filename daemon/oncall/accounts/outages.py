@@ -37,11 +37,14 @@ def describe_harm(outage: Outage, other_service: str = "") -> str:
 def describe_restricted(outage: Outage, canary: Canary) -> Account | None:
     """None unless the outage holds the release, or has caused a strike."""
     if outage.phase is OutagePhase.HELD:
-        state, why = "is held", "The canary or a dependency can be the cause."
+        state = "is held"
+        why = "The canary or a dependency can be the cause."
         if not controller_of(canary).can_stop(canary):
-            state, why = "is under suspicion", f"{why} {releases.NOT_HELD}"
+            state = "is under suspicion"
+            why = f"{why} {releases.NOT_HELD}"
     elif outage.phase in _STRUCK:
-        state, why = "has a strike", "The canary has a strike, which shows whether it is the cause."
+        state = "has a strike"
+        why = "The canary has a strike, which shows whether it is the cause."
     else:
         return None
     return Account(
@@ -111,7 +114,8 @@ def describe_neighbor(neighbor: NeighborOutage, release: CanaryRef, canary: Cana
     if len(names) == 1:
         subject = short_subject = f"the canary of {names[0]}"
     else:
-        subject, short_subject = f"the canaries of {', '.join(names)}", f"{len(names)} canaries"
+        subject = f"the canaries of {', '.join(names)}"
+        short_subject = f"{len(names)} canaries"
     steps = []
     for ref in (CanaryRef(release.namespace, name) for name in names):
         steps.append(advice.roll_back(ref, f"If {ref.name} breaks {neighbor.name}, roll it back.", "breaks-its-caller"))
@@ -184,7 +188,8 @@ def add_to_rollback(
     """Stable was harmed too, so 0% alone does not mean that users are well."""
     if outage.phase is OutagePhase.TOLERATED and not outage.is_real:
         return account
-    past, remains = put_into_past(account, outage, record), canary_pods.Remains(workload, record.cleanup)
+    past = put_into_past(account, outage, record)
+    remains = canary_pods.Remains(workload, record.cleanup)
     if outage.phase is OutagePhase.RECOVERED:
         return dataclasses.replace(past, users=f"{account.users} {_say_recovered(outage)}")
     if outage.phase is OutagePhase.UNRECOVERED:
@@ -198,7 +203,8 @@ def add_to_rollback(
         steps = list(account.advice)
     if staying := canary_pods.explain_staying(canary, remains):
         reason, removal = staying
-        why, steps = f"{why} {reason}", [removal, *steps]
+        why = f"{why} {reason}"
+        steps = [removal, *steps]
     progress = "was rolled back" if record.timeline.zeroed_at else "is being rolled back"
     return Account(
         f"{canary.ref}: {words.name_version(record)} {progress} in an outage of the whole service",

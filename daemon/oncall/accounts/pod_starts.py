@@ -51,7 +51,8 @@ def _describe_fault(pods: NewPods, record: CanaryRevision, start: PodStart, cana
 
 def _describe_overdue(record: CanaryRevision, canary: Canary) -> Account:
     """A Rollout has passed its deadline, and no new pod shows why."""
-    cause, stable = "The cause is unknown.", canary.own_stable_workload
+    cause = "The cause is unknown."
+    stable = canary.own_stable_workload
     if stable is not None and stable.creation_failure:
         cause = f"Kubernetes refuses to create the pods of the stable ReplicaSet {stable.name}."
     return Account(
@@ -64,9 +65,11 @@ def _describe_overdue(record: CanaryRevision, canary: Canary) -> Account:
 
 def describe_end(record: CanaryRevision, *, is_replaced: bool) -> Account:
     version = words.name_version(record)
-    title, why = f"the release of {version} is no longer stuck", "What has stopped it is gone."
+    title = f"the release of {version} is no longer stuck"
+    why = "What has stopped it is gone."
     if is_replaced:
-        title, why = f"the stuck release of {version} has ended", "A deployment has replaced it."
+        title = f"the stuck release of {version} has ended"
+        why = "A deployment has replaced it."
     return Account(f"{record.canary}: {title}", "", why, (Advice("You need not act."),))
 
 
@@ -105,9 +108,11 @@ def _give_up(canary: Canary) -> Advice:
 
 
 def inspect(pods: NewPods, remedy: str) -> Advice:
-    start, shown = pods.start, "more"
+    start = pods.start
+    shown = "more"
     if start is not None and start.cause in _CAUSES_IN_LOG:
-        arguments, shown = ["logs", start.pod, "-c", start.container, "--previous"], "its last log"
+        arguments = ["logs", start.pod, "-c", start.container, "--previous"]
+        shown = "its last log"
     elif start is not None and start.pod:
         arguments = ["describe", "pod", start.pod]
     else:

@@ -225,7 +225,8 @@ def make_stable(ref: CanaryRef) -> Advice:
 
 
 def describe_full_weight(record: CanaryRevision, version: str, *, has_passed: bool, is_skipped: bool) -> Account:
-    ref, users = record.canary, f"{version} gets all requests since {record.weights[-1].since:%H:%M:%SZ}."
+    ref = record.canary
+    users = f"{version} gets all requests since {record.weights[-1].since:%H:%M:%SZ}."
     if is_skipped:
         return Account(
             f"{ref} was set to 100% without its stages",

@@ -66,7 +66,8 @@ def _list_known_causes(canary: Canary, stopped: StoppedRelease) -> Iterator[tupl
 
 def _explain_failed_stable(stopped: StoppedRelease) -> Iterator[tuple[str, Advice]]:
     """A pipeline can go on after the rollback. Flagger creates a deleted primary again from the failed template."""
-    record, stable = stopped.record, stopped.stable
+    record = stopped.record
+    stable = stopped.stable
     if record is None or stable is None or not stopped.is_last:
         return
     # After a release of only ConfigMaps, stable has had these images all along.
@@ -78,7 +79,8 @@ def _explain_failed_stable(stopped: StoppedRelease) -> Iterator[tuple[str, Advic
 
 def _explain_shrunk_stable(canary: Canary, stopped: StoppedRelease) -> Iterator[tuple[str, Advice]]:
     """An autoscaler takes pods from stable while the canary has a part of the requests."""
-    record, stable = stopped.record, stopped.stable
+    record = stopped.record
+    stable = stopped.stable
     if record is None or stable is None:
         return
     before = max((step.stable_pods for step in record.weights), default=0)
@@ -93,7 +95,8 @@ def _explain_shrunk_stable(canary: Canary, stopped: StoppedRelease) -> Iterator[
 
 def _guess(outage: Outage, canary: Canary, stopped: StoppedRelease) -> tuple[str, list[Advice]]:
     """A ConfigMap that is mounted as a volume changes in pods that keep running."""
-    steps, workload = [advice.CHECK_DEPENDENCIES], stopped.remains.workload
+    steps = [advice.CHECK_DEPENDENCIES]
+    workload = stopped.remains.workload
     if stopped.remains.is_replaced:
         why = "Another deployment has followed, and has not helped yet."
     elif outage.has_pods:
@@ -109,7 +112,8 @@ def _guess(outage: Outage, canary: Canary, stopped: StoppedRelease) -> tuple[str
         why = f"{suspicion} {why}"
         steps.insert(steps.index(advice.CHECK_DEPENDENCIES), revert)
     if left := config_maps.describe_left(canary):
-        why, steps = f"{left} {why}", [config_maps.advise_restore(canary), *steps]
+        why = f"{left} {why}"
+        steps = [config_maps.advise_restore(canary), *steps]
     return why, steps
 
 

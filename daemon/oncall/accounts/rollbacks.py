@@ -144,7 +144,8 @@ def _quote_alert(alert: AlertRecord) -> str:
     description = alert.annotations.get("description") or alert.annotations.get("message", "")
     description = truncate_line(description.partition("LABELS = map[")[0], _MAX_QUOTE_LENGTH)
     if summary.removesuffix(".") in description:
-        summary, description = description, ""
+        summary = description
+        description = ""
     first = words.sentence(f"{alert.labels.get('alertname', 'Alert')}: {summary or 'the alert fires'}")
     return f"{first} {words.end_sentence(description)}".strip()
 
@@ -183,7 +184,8 @@ def _describe_past(record: Rollback, version: str) -> Account:
 
 def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
     """A rollback that needs no help."""
-    version, weight = _name(record, canary), facts.weight
+    version = _name(record, canary)
+    weight = facts.weight
     would_overrule = record.trigger is Trigger.DETECTION and canary.has_controller
     if record.is_active and facts.is_live and not would_overrule:
         if_wrong = advice.end_rollback(canary, _IF_WRONG)
@@ -191,7 +193,8 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         if_wrong = advice.retry(canary, _IF_WRONG, is_rollback_active=not record.is_finished)
 
     analysis = find_analysis(record, facts.revisions)
-    title, step = f"{version} is being rolled back", advice.DEPLOY_FIX
+    title = f"{version} is being rolled back"
+    step = advice.DEPLOY_FIX
     is_under_way = find_state(record) is RollbackState.IN_PROGRESS
     if is_under_way and weight and canary.has_controller and not canary.has_router:
         users = f"Without a router, the pods of the canary still get {weight:g}% of the requests."
@@ -251,12 +254,14 @@ def _describe_escalation(record: Rollback, canary: Canary, facts: CanaryFacts) -
     if is_after_promotion(record) or canary.phase in PRIMARY_CHANGING:
         return _describe_promoted(record, canary, facts)
 
-    version, weight = _name(record, canary), facts.weight
+    version = _name(record, canary)
+    weight = facts.weight
     if weight:
         title = f"{version} cannot be rolled back, and still gets {weight:g}% of the requests"
         users = f"Users are affected: {weight:g}% of the requests go to the canary."
     else:
-        title, users = f"{version} may still get requests after its rollback", "Users can still be affected."
+        title = f"{version} may still get requests after its rollback"
+        users = "Users can still be affected."
     if has_reason(record, Reason.STABLE_NOT_READY):
         step = repair_stable(canary, facts.stable)
         if weight and weight < FULL_PERCENT and not (facts.stable and facts.stable.ready_replicas):
@@ -321,10 +326,13 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     # Only the detection knows whether the service has been well in between.
     is_unended = record.tells_of_older_trouble if record.trigger is Trigger.DETECTION else is_older
     if is_older:
-        outlook, condition = "A revert may not help.", "If this version has made it worse"
+        outlook = "A revert may not help."
+        condition = "If this version has made it worse"
         steps = [outages.CHECK_DEPENDENCIES]
     else:
-        outlook, condition, steps = "The promotion has begun, so only a revert helps.", "", []
+        outlook = "The promotion has begun, so only a revert helps."
+        condition = ""
+        steps = []
     revert = advice.revert(canary, facts.revisions, condition)
     if revert.command and not facts.can_revert:
         revert = Advice("Revert the release in Git or in the Helm values.")

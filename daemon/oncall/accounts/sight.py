@@ -23,7 +23,8 @@ _REPLACEMENTS = {
 
 def describe_loss(verdict: CanaryVerdict, canary: Canary, others: Sequence[CanaryRef] = ()) -> Account:
     """``others`` have lost sight at about the same time."""
-    sight, ref = verdict.memory.sight, canary.ref
+    sight = verdict.memory.sight
+    ref = canary.ref
     why = f"Pullback cannot judge the canary: {sight.evidence}."
     if verdict.evidence != sight.evidence:
         why += f" Its last finding: {words.without_statistics(verdict.evidence)}."

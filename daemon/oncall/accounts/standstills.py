@@ -15,11 +15,14 @@ _MAX_QUOTE_LENGTH = 400
 
 
 def describe(standstill: Standstill, canary: Canary, stable: Workload | None) -> Account:
-    controller, since = canary.controller, f"{standstill.since:%H:%M:%SZ}"
+    controller = canary.controller
+    since = f"{standstill.since:%H:%M:%SZ}"
     if canary.is_releasing:
-        news, state = "the release stands still", f"{controller} has taken no step since {since}."
+        news = "the release stands still"
+        state = f"{controller} has taken no step since {since}."
     else:
-        news, state = "the release does not begin", f"{controller} has not begun to release the deployment of {since}."
+        news = "the release does not begin"
+        state = f"{controller} has not begun to release the deployment of {since}."
     detail = quote_line(standstill.detail, _MAX_QUOTE_LENGTH)
 
     match standstill.obstacle:

@@ -16,15 +16,19 @@ def describe(
     must_stay = decision.reason in TRAFFIC_MUST_STAY
     steps: tuple[Advice, ...]
     if must_stay:
-        state, users = "cannot be rolled back", "Users are affected: the new version keeps its requests."
+        state = "cannot be rolled back"
+        users = "Users are affected: the new version keeps its requests."
         if decision.reason is Reason.STABLE_NOT_READY:
             steps = (rollbacks.repair_stable(canary), _REPAIR)
         else:
             steps = (Advice("Bring the last good version back.", snapshot.promotion.revert_command), _REPAIR)
     elif snapshot.receives_no_traffic:
-        state, users, steps = "has its routes at 0%", rollbacks.AT_ZERO, (_REPAIR, advice.DEPLOY_FIX)
+        state = "has its routes at 0%"
+        users = rollbacks.AT_ZERO
+        steps = (_REPAIR, advice.DEPLOY_FIX)
     else:
-        state, users = "can still get traffic", "Users are affected: the canary is not at 0%."
+        state = "can still get traffic"
+        users = "Users are affected: the canary is not at 0%."
         steps = (rollbacks.set_to_zero(canary, snapshot.traffic.unread_paths), _REPAIR)
 
     needs_person = must_stay or decision.verdict is Verdict.ESCALATE

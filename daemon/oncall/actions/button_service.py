@@ -39,7 +39,8 @@ from daemon.util.parsing import text
 
 _REVERT_SECONDS = 300.0
 """Time in which the result of a revert is reported. The leader continues the revert after it."""
-_MAX_REFERENCE_READS, _REFERENCE_SECONDS = 10, 0.1
+_MAX_REFERENCE_READS = 10
+_REFERENCE_SECONDS = 0.1
 """Slack opens a dialog only within three seconds after the click."""
 _OWNER_SECONDS = 1.0
 """The part of these three seconds for the GitOps objects."""
@@ -188,7 +189,8 @@ class ButtonService:
         The dialog of a revert shows the deployed version, and its target means the same at any time. A rollback of a
         canary without a workload can always end.
         """
-        click, record = request.click, request.record
+        click = request.click
+        record = request.record
         status = self._queries.canary_status(record.canary)
         if click.button is Button.SHOW_EVIDENCE or click.revert_target or status is None or not status.canary.revision:
             return
@@ -313,7 +315,8 @@ class ButtonService:
         canary = self._read_status(record).canary
         if canary.promotion_failed:
             raise errors.PullbackError(f"{canary.ref}: the promotion has failed; only the command can revert it")
-        weight, revisions = self._snapshots.weight(canary), self._store.revisions(canary.ref)
+        weight = self._snapshots.weight(canary)
+        revisions = self._store.revisions(canary.ref)
         if self._snapshots.is_finishing(canary):
             raise errors.PullbackError(f"{canary.ref}: its release is not finished; only the command can revert it")
         planned = await user_actions.plan_revert(
@@ -367,7 +370,8 @@ class ButtonService:
         yield Reply(f"{record.canary} is reverted and serves {images}{reminder}")
 
     async def _verify_revert(self, planned: PlannedRevert, user: str) -> dict[str, str]:
-        reverts, suspends = self._connect(user).reverts, self._may_suspend(planned.canary.names)
+        reverts = self._connect(user).reverts
+        suspends = self._may_suspend(planned.canary.names)
         return await verify_revert(self._owners, reverts, planned, suspends=suspends, wait=_REVERT_SECONDS)
 
     async def _read_evidence(self, record: Rollback, user: str) -> Reply:
@@ -401,7 +405,8 @@ def _choice_of(planned: PlannedRevert, choice: ChosenVersion) -> str:
 
 
 def _describe_revert(planned: PlannedRevert, choice: ChosenVersion) -> str:
-    workload, template = planned.state.workload, choice.template
+    workload = planned.state.workload
+    template = choice.template
     if planned.is_deployed:
         return f"{', '.join(template.images)} is on its way back. Its release skips the remaining steps."
     return (
@@ -418,7 +423,8 @@ def _describe_command(click: Click, record: Rollback | CanaryRevision) -> str:
         command, options = _COMMANDS[click.button]
         return pullback_command(command, record.canary, options)
     if click.button is Button.SHOW_EVIDENCE and isinstance(record, Rollback) and record.evidence is not None:
-        name, namespace = shlex.quote(record.evidence.config_map), shlex.quote(record.namespace)
+        name = shlex.quote(record.evidence.config_map)
+        namespace = shlex.quote(record.namespace)
         return f"kubectl get configmap {name} -n {namespace} -o jsonpath='{{.data.summary\\.txt}}'"
     return ""
 

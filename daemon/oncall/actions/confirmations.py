@@ -64,7 +64,8 @@ def refuse(status: CanaryStatus, problem: str, intent: Intent = OTHER_ACTION, se
 
 def describe_deployed(status: CanaryStatus) -> str:
     """``the canary has version v4 (revision 5f6d) now``"""
-    canary, deployed = status.canary, status.deployed
+    canary = status.canary
+    deployed = status.deployed
     if not deployed.is_unnamed:
         idle = "" if canary.is_releasing else ", and no revision is under analysis"
         return f"the canary has {versions.describe_revision(deployed.name, canary.release)} now{idle}"
@@ -86,7 +87,8 @@ async def add_live_config(status: CanaryStatus, reverts: RevertClient) -> Canary
     A ConfigMap that the caller may not read counts as unchanged. So does a Secret, because Pullback reads none. Any
     other failed read raises ExternalError, because it does not show that the version is the same (invariant 8).
     """
-    canary, prefix = status.canary, tracked_configs.CONFIG_MAP_PREFIX
+    canary = status.canary
+    prefix = tracked_configs.CONFIG_MAP_PREFIX
     digests = dict(canary.tracked_digests)
     names = [name.removeprefix(prefix) for name in digests if name.startswith(prefix)]
     if not names:

@@ -40,7 +40,8 @@ def find_progress(
     now: datetime.datetime,
 ) -> Progress:
     """Raises PullbackError if ``revision`` has failed, or another version has replaced it."""
-    canary, traits = status.canary, controller_of(status.canary).traits
+    canary = status.canary
+    traits = controller_of(status.canary).traits
     if not (is_newest(status, revision) or is_restarted):
         raise confirmations.refuse(status, f"revision {revision} is not the newest one, so nothing is promoted")
     if not canary.has_controller:

@@ -43,7 +43,8 @@ def require_gates(canary: Canary, *, allow_manual: bool) -> None:
 
     ``allow_manual``: canaries without a controller and without the stage driver are accepted as well.
     """
-    name, namespace = canary.ref.name, canary.ref.namespace
+    name = canary.ref.name
+    namespace = canary.ref.namespace
     controller = controller_of(canary)
     if not controller.traits.uses_gates:
         raise errors.PullbackError(
@@ -185,7 +186,8 @@ def _find_valid_approval(
     status: CanaryStatus, policy: PromotionPolicy, now: datetime.datetime, clock_tolerance: float
 ) -> Approval | None:
     """The approval of the current revision, if it is still valid."""
-    approval, record = status.canary.approval, status.record
+    approval = status.canary.approval
+    record = status.record
     if approval is None or not approval.by or approval.revision != status.canary.revision:
         return None
     if approvals.current_approvers(approval, record, clock_tolerance) != approval.by:

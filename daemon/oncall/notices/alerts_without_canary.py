@@ -25,7 +25,8 @@ from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.util import errors
 from daemon.util.parsing.text import truncate_line
 
-_MAX_WAITING, _MAX_REMEMBERED = 100, 1_000
+_MAX_WAITING = 100
+_MAX_REMEMBERED = 1_000
 
 
 class Subject(NamedTuple):
@@ -39,16 +40,15 @@ class Subject(NamedTuple):
 
 
 def about_replicas(canary: ReplicaCanary, alert: Alert) -> Subject:
-    ref, kind = CanaryRef(canary.namespace, canary.name), ObjectKind(DEPLOYMENTS.api_version, DEPLOYMENTS.kind)
+    ref = CanaryRef(canary.namespace, canary.name)
+    kind = ObjectKind(DEPLOYMENTS.api_version, DEPLOYMENTS.kind)
     return Subject("canary-without-route", ref, kind, alerts.describe_without_route(_name(alert), canary), canary.uid)
 
 
 def about_unread_route(route: RouteRef, namespace: str, detail: str, alert: Alert) -> Subject:
     """The team of the alert's ``namespace`` is told, also if the route object is in that of a gateway."""
-    ref, kind = (
-        CanaryRef(namespace, route.name),
-        ObjectKind(ROUTE_KINDS[route.kind].resources[0].api_version, route.kind),
-    )
+    ref = CanaryRef(namespace, route.name)
+    kind = ObjectKind(ROUTE_KINDS[route.kind].resources[0].api_version, route.kind)
     return Subject("route-unreadable", ref, kind, alerts.describe_unread_route(_name(alert), ref, route, detail))
 
 
@@ -62,7 +62,9 @@ def _name(alert: Alert) -> str:
 
 
 def build_notice(subject: Subject, alert: Alert, style: ChannelStyle, severity: Severity, *, is_page: bool) -> Notice:
-    key, ref, account = subject.key, subject.ref, subject.account
+    key = subject.key
+    ref = subject.ref
+    account = subject.account
     summary = NoticeSummary(
         dedup_key=f"pullback/{ref}/{key}/{alert.starts_at:%Y%m%dT%H%M%S}" + ("" if is_page else "/warning"),
         namespace=ref.namespace,
@@ -122,7 +124,8 @@ class AlertNotices:
                     await self._deliver(name, notice)
 
     async def _deliver(self, channel: str, notice: Notice) -> None:
-        ref, key = CanaryRef(notice.summary.namespace, notice.summary.canary), (channel, notice.summary.dedup_key)
+        ref = CanaryRef(notice.summary.namespace, notice.summary.canary)
+        key = (channel, notice.summary.dedup_key)
         if key in self._sent or not self._selects(channel, ref, self._severity):
             return
         try:

@@ -8,7 +8,8 @@ from daemon.model.notice import Notice
 from daemon.oncall.notices.protocols import Notifier
 from daemon.util.parsing.text import ELLIPSIS, to_single_line
 
-_KEPT_START, _KEPT_END = 14, 16
+_KEPT_START = 14
+_KEPT_END = 16
 """Of a long name. Generated names differ at either end."""
 _ENVIRONMENT = re.compile(r"(^|[_.])(env|environment|stage|region)($|[_.])")
 

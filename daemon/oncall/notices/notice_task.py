@@ -250,7 +250,8 @@ class RollbackNoticeTask(Task):
         )
 
     def _is_selected(self, record: Rollback) -> bool:
-        queue, severity = self._delivery_queue, record.severity or self._style.severity
+        queue = self._delivery_queue
+        severity = record.severity or self._style.severity
         has_begun = record.notice(queue.name) is not None
         return is_selected(queue.selector, self._store, record.canary, severity, has_begun=has_begun)
 
@@ -280,13 +281,16 @@ class RollbackNoticeTask(Task):
         return self._delivery_state(await self._rollback_updater.update(record.canary, record.name, change_record))
 
     async def _send(self, record: Rollback, due: Sequence[Notice], leadership: Leadership) -> None:
-        ref, name, update = record.canary, record.name, functools.partial(self._update, record)
+        ref = record.canary
+        name = record.name
+        update = functools.partial(self._update, record)
 
         def plan() -> tuple[Notice, ...]:
             latest = self._store.record(ref, name)
             return self._plan_due(latest) if latest is not None else ()
 
-        queue, stored = self._delivery_queue, self._delivery_state(record)
+        queue = self._delivery_queue
+        stored = self._delivery_state(record)
         is_settled = not stored.pending and queue.unstored.add_to(stored) == stored
         can_merge = is_settled and getattr(queue.channel, "is_idempotent", False)
         if not (can_merge and await queue.send_together(ref, due, stored.reference, update, leadership)):
@@ -375,7 +379,8 @@ class PromotionNoticeTask(Task):
         return None
 
     def _find_unreported(self, ref: CanaryRef) -> list[CanaryRevision]:
-        now, canary = self._clock.now(), self._store.canary(ref)
+        now = self._clock.now()
+        canary = self._store.canary(ref)
         if canary is None or not is_selected(self._selector, self._store, ref, self._severity):
             return []
         stable = self._store.stable_workload(canary)

@@ -12,7 +12,8 @@ from daemon.rollback.snapshot import SnapshotBuilder
 
 
 def read_summary(record: Rollback, store: Store, snapshots: SnapshotBuilder, options: SummaryOptions) -> NoticeSummary:
-    canary, facts = store.canary(record.canary), CanaryFacts()
+    canary = store.canary(record.canary)
+    facts = CanaryFacts()
     if canary is not None:
         facts = CanaryFacts(
             snapshots.weight(canary),

@@ -67,10 +67,12 @@ def last_drills(records: Iterable[Rollback]) -> dict[str, float]:
             continue
         result = record.drill_result
         if result is not None:
-            outcome, at = result.outcome, result.at
+            outcome = result.outcome
+            at = result.at
         elif record.phase in _FAILED_PHASES:
             timeline = record.timeline
-            outcome, at = DrillOutcome.FAILED, timeline.completed_at or timeline.escalated_at or record.created_at
+            outcome = DrillOutcome.FAILED
+            at = timeline.completed_at or timeline.escalated_at or record.created_at
         else:
             continue
         key = outcome.value.lower()

@@ -33,7 +33,8 @@ from daemon.util.concurrency.turns import Turns
 _CHECK_SECONDS = 1.0
 _CONCURRENCY = 2
 """Simultaneous notices to one channel."""
-_BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS = 1.0, 60.0
+_BACKOFF_INITIAL_SECONDS = 1.0
+_BACKOFF_MAX_SECONDS = 60.0
 
 
 @dataclasses.dataclass(slots=True)
@@ -120,7 +121,8 @@ class UnrecordedRollbacks(Observer):
     def step_done(self, canary: CanaryRef, result: StepResult) -> None:
         if not isinstance(result.step, CreateRollback | UpdateRollback) or isinstance(result.error, errors.Conflict):
             return
-        failure, request = self._find_failure(canary), self._find_request(canary)
+        failure = self._find_failure(canary)
+        request = self._find_request(canary)
         if request is None or result.step.rollback.name != request.record_name:
             return
         now = asyncio.get_running_loop().time()
@@ -154,13 +156,15 @@ class UnrecordedRollbacks(Observer):
 
     def _find_failure(self, ref: CanaryRef) -> _Failure | None:
         """Forgets the failure of a rollback that has ended."""
-        failure, request = self._failures.get(ref), self._find_request(ref)
+        failure = self._failures.get(ref)
+        request = self._find_request(ref)
         if failure is not None and (request is None or request.received_at != failure.request.received_at):
             del self._failures[ref]
         return self._failures.get(ref)
 
     def _start_deliveries(self, ref: CanaryRef, deliveries: asyncio.TaskGroup) -> None:
-        failure, state = self._find_failure(ref), self._states.get(ref)
+        failure = self._find_failure(ref)
+        state = self._states.get(ref)
         if failure is None or not failure.problem or state is None or (rollback := state.rollback) is None:
             return
         record = self._store.record(ref, rollback.request.record_name)
@@ -184,7 +188,8 @@ class UnrecordedRollbacks(Observer):
         try:
             async with self._turns[channel, ref.namespace], self._slots[channel]:
                 if failure.problem:
-                    sent, place = _Sent(failure, notice), (ref, channel, notice.summary.dedup_key)
+                    sent = _Sent(failure, notice)
+                    place = (ref, channel, notice.summary.dedup_key)
                     if notice.action is NoticeAction.OPEN:
                         self._sent[place] = sent  # an attempt without an answer can have opened the incident
                     sent.reference = await self._channels[channel].deliver(notice, "", uncertain=True)
@@ -209,11 +214,13 @@ class UnrecordedRollbacks(Observer):
         await asyncio.sleep(max(delay, error.retry_after if isinstance(error, errors.RateLimited) else 0.0))
 
     def _start_end(self, ref: CanaryRef, channel: str, key: str, deliveries: asyncio.TaskGroup) -> None:
-        sent, state = self._sent.get((ref, channel, key)), self._states.get(ref)
+        sent = self._sent.get((ref, channel, key))
+        state = self._states.get(ref)
         if sent is None or sent.is_ending:
             return
         request = sent.failure.request
-        record, rollback = self._store.record(ref, request.record_name), state.rollback if state is not None else None
+        record = self._store.record(ref, request.record_name)
+        rollback = state.rollback if state is not None else None
         if rollback is not None and rollback.request.record_name == request.record_name:
             # An escalation that has passed during the fault is never stored.
             is_escalated = bool(sent.failure.problem) and _is_escalated(rollback)

@@ -167,7 +167,9 @@ class ChartService:
         """The requests of both versions, from the canary's first failure in its last minute to its last request.
 
         None if they are unknown, or if the canary has another release now."""
-        pair, metrics, zeroed_at = await self._select_rolled_back(record), self._metrics, record.timeline.zeroed_at
+        pair = await self._select_rolled_back(record)
+        metrics = self._metrics
+        zeroed_at = record.timeline.zeroed_at
         if metrics is None or pair is None or zeroed_at is None:
             return None
         zero = zeroed_at.timestamp()
@@ -212,7 +214,8 @@ class ChartService:
         except errors.ExternalError:
             return None, None
         rises = [[_time(span, one) for one in last_requests.find_rises(counter)] for counter in (failed, every)]
-        first, last = min(rises[0], default=None), max(rises[1], default=None)
+        first = min(rises[0], default=None)
+        last = max(rises[1], default=None)
         if first is not None and record.trigger is not Trigger.MANUAL:
             # The failures have caused the rollback. Prometheus can read them after that.
             first = min(first, record.started_at)
@@ -257,7 +260,8 @@ class ChartService:
     async def _criterion(self, query: CriterionQuery, span: ChartRange) -> dict[str, Any]:
         document: dict[str, Any] = {"name": query.name, "min": query.min, "max": query.max, "problem": None}
         try:
-            canary, stable = await self._read_query(query.canary, span), await self._read_query(query.stable, span)
+            canary = await self._read_query(query.canary, span)
+            stable = await self._read_query(query.stable, span)
         except errors.ExternalError as error:
             return document | {"canary": None, "stable": None, "problem": str(error)}
         return document | {"canary": _rounded(canary), "stable": _rounded(stable)}

@@ -28,7 +28,8 @@ async def list_pods(
 
 
 def _describe(pod: Mapping[str, Any]) -> dict[str, Any]:
-    metadata, status = read_mapping(pod, "metadata"), read_mapping(pod, "status")
+    metadata = read_mapping(pod, "metadata")
+    status = read_mapping(pod, "status")
     containers = [*read_list(status, "initContainerStatuses"), *read_list(status, "containerStatuses")]
     waiting = (read_text(read_mapping(one, "state").get("waiting"), "reason") for one in containers)
     conditions = {read_text(one, "type"): read_text(one, "status") for one in read_list(status, "conditions")}

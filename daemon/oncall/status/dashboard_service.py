@@ -86,7 +86,8 @@ class DashboardService:
 
     def changes(self, position: int) -> dict[str, Any]:
         """The canaries that have changed after this position, and whether people can trust the data."""
-        changed, doubt = self._changes.list_since(position), self._queries.read_doubt()
+        changed = self._changes.list_since(position)
+        doubt = self._queries.read_doubt()
         return {
             "now": timestamp(self._clock.now()),
             "position": str(self._changes.position),  # JavaScript would round such a number
@@ -175,7 +176,8 @@ class DashboardService:
 
     def _list_stages(self, canary: Canary) -> list[dict[str, Any]]:
         """Empty between releases."""
-        profile, state = self._context.profile(canary), self._health.read(canary).state
+        profile = self._context.profile(canary)
+        state = self._health.read(canary).state
         uses_profile = canary.has_gates and not canary.skips_gates
         soaks = {one.weight: one.soak for one in profile.stages} if profile and uses_profile else {}
         # A pipeline chooses its own weights. Only a soak time makes a stage of the profile one of its steps.
@@ -231,7 +233,8 @@ class DashboardService:
         }
 
     def _describe_rollback(self, record: Rollback) -> dict[str, Any]:
-        canary, revisions = self._store.canary(record.canary), self._store.revisions(record.canary)
+        canary = self._store.canary(record.canary)
+        revisions = self._store.revisions(record.canary)
         return self._queries.rollback(record) | {
             "current": release_time.is_of_present_release(record, canary, revisions)
         }

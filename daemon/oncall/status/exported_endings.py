@@ -24,7 +24,8 @@ class ExportedEndings:
 
     async def read(self) -> list[tuple[CanaryRef, str, int]]:
         """Each canary that exists has a number for each ending."""
-        changed, since = self._changes.take(), self._clock.now() - _PERIOD
+        changed = self._changes.take()
+        since = self._clock.now() - _PERIOD
         for ref in tuple(self._known) if changed is None else changed:
             self._known.pop(ref, None)
         found: list[tuple[CanaryRef, str, int]] = []

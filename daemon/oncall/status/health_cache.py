@@ -155,9 +155,13 @@ class HealthReader:
         return diagnose(dataclasses.replace(self._read_facts(canary, protection), is_for_pipeline=True))
 
     def _read_facts(self, canary: Canary, protection: ProtectionState | None) -> StatusFacts:
-        store, context = self._store, self._gates.context
-        revisions, rollbacks, record = store.revisions(canary.ref), store.records(canary.ref), context.record(canary)
-        workload, stable = store.workload(canary), store.stable_workload(canary)
+        store = self._store
+        context = self._gates.context
+        revisions = store.revisions(canary.ref)
+        rollbacks = store.records(canary.ref)
+        record = context.record(canary)
+        workload = store.workload(canary)
+        stable = store.stable_workload(canary)
         current = revert_health.find_current_rollbacks(canary, rollbacks, revisions, stable)
         weight = self._snapshots.weight(canary) if current or canary.is_under_analysis else None
         limit = context.limit(canary) if canary.is_under_analysis or canary.freeze is not None else TrafficLimit()
@@ -296,8 +300,10 @@ class HealthCache:
         loop = asyncio.get_running_loop()
         await asyncio.sleep(max(0.0, self._last + MIN_INTERVAL_SECONDS - loop.time()))
         # A request that arrives from now on can be about a later change, so it starts the next evaluation.
-        self._next, self._last = None, loop.time()
-        changed, doubt = self._changes.take(), self._read_doubt()
+        self._next = None
+        self._last = loop.time()
+        changed = self._changes.take()
+        doubt = self._read_doubt()
         doubt_kind = doubt.kind if doubt is not None else None
         if changed is None or doubt_kind is not self._doubt_kind:
             self._known.clear()
@@ -309,7 +315,8 @@ class HealthCache:
         async for canary in iterate_in_slices(self._store.canaries()):
             known = self._known.get(canary.ref)
             if known is not None and aged < _MAX_AGED and loop.time() - known.at > MAX_AGE_SECONDS:
-                known, aged = None, aged + 1
+                known = None
+                aged = aged + 1
             if known is None:
                 known = self._known[canary.ref] = KnownHealth(canary, self._evaluate(canary), loop.time())
             found.append(known)

@@ -116,7 +116,8 @@ class QueryService:
         state = self._states.get(canary.ref)
         record = self._context.record(canary)
         rollbacks = self._store.revision_rollbacks(canary)
-        weight, uses_gates = self.weight(canary), controller_of(canary).traits.uses_gates
+        weight = self.weight(canary)
+        uses_gates = controller_of(canary).traits.uses_gates
         weight_reason = canary_health.describe_weight(canary, weight, rollbacks[-1] if rollbacks else None, record)
         if record is not None and record.closed_rules and (shared := describe_shared_paths(statuses)):
             weight_reason += f"; its pods still get requests by {shared}, whose Service selects both versions"
@@ -212,7 +213,8 @@ class QueryService:
 
     def name_versions(self, canary: Canary) -> dict[str, str | None]:
         """The names of canary and stable, as all texts have them."""
-        log, store = canary.configuration, self._store
+        log = canary.configuration
+        store = self._store
         is_ahead = is_ahead_of_controller(canary, store.workload(canary), store.stable_workload(canary))
         serving = log.candidate if is_ahead and log.candidate is not None else log.serving
         return {
@@ -222,7 +224,8 @@ class QueryService:
 
     def empty_routes(self, canary: Canary) -> list[str]:
         """A service that is scaled to 0 on purpose has none."""
-        stable, revisions = self._store.stable_workload(canary), self._store.revisions(canary.ref)
+        stable = self._store.stable_workload(canary)
+        revisions = self._store.revisions(canary.ref)
         if alarms.is_switched_off(canary, stable, revisions, self._clock.now()):
             return []
         return empty_routes.find_empty(self._store.destinations(canary))
@@ -244,7 +247,8 @@ class QueryService:
         canary = self._store.canary(ref)
         if canary is None:
             return None
-        record, workload = self._context.record(canary), self._store.workload(canary)
+        record = self._context.record(canary)
+        workload = self._store.workload(canary)
         template_hash = workload.template_hash if workload is not None else ""
         return CanaryStatus(
             canary=canary,

@@ -78,7 +78,8 @@ class RuleWriter:
     and a correction would fight with Git until the next release. The next leader closes it once more."""
 
     def plan(self, canary: Canary, limit: TrafficLimit, *, can_store: bool = True) -> RuleWork:
-        records, rollbacks = self.store.revisions(canary.ref), self.store.records(canary.ref)
+        records = self.store.revisions(canary.ref)
+        rollbacks = self.store.records(canary.ref)
         if not self._is_between_releases(canary):
             self._closed_by_promotion.pop(canary.ref, None)
         with_weights = tuple(record for record in records if any(copy.is_weights for copy in record.closed_rules))
@@ -126,7 +127,8 @@ class RuleWriter:
             return False
         is_divided = any(any(find_splits(route, canary.backends)) for route in self.store.routes(canary))
         has_weight = any(path.weighted for status in self.snapshots.route_statuses(canary) for path in status.paths)
-        stable, history = self.store.reachable_stable(canary), record.weights if record is not None else ()
+        stable = self.store.reachable_stable(canary)
+        history = record.weights if record is not None else ()
         return has_weight and not is_divided and capacity.can_lower(stable, history, weight=FULL_PERCENT, lowered=0.0)
 
     def _find_owed(self, canary: Canary, record: CanaryRevision) -> frozenset[str]:
@@ -172,7 +174,8 @@ class RuleWriter:
 
     async def lower(self, work: RuleWork, weight: float) -> None:
         """``weight`` is the limit. Rules that need no copy do not wait for the record."""
-        ref, ready = work.canary.ref, work.find_ready(work.plan.lowering)
+        ref = work.canary.ref
+        ready = work.find_ready(work.plan.lowering)
         forgets = any(copy not in work.plan.copies for copy in work.stored)
         if len(ready) == len(work.plan.lowering) and not (ready and work.record and (forgets or work.record.finish)):
             await self._write(work.canary, ready, weight)

@@ -175,7 +175,8 @@ class LimitTask(Task):
         return revisions.find_current(self._store.revisions(canary.ref), canary)
 
     def _is_taken_over(self, canary: Canary) -> bool:
-        workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
+        workload = self._store.workload(canary)
+        stable = self._store.stable_workload(canary)
         record = self._find_record(canary)
         if canary.has_controller or workload is None or stable is None or record is None:
             return False
@@ -218,7 +219,8 @@ class LimitTask(Task):
                 await self._store.put_answer(self._canaries.restrain(latest, rest))
 
     async def _lower(self, rules: RuleWork, limit: TrafficLimit) -> None:
-        canary, weight = rules.canary, limit.weight or 0.0
+        canary = rules.canary
+        weight = limit.weight or 0.0
         before = self._snapshots.weight(canary) or 0.0
         await self._rules.lower(rules, weight)
         if rules.plan.lowering and not limit.permits(before) and limit.find(Cause.PROMOTED) is None:
@@ -230,7 +232,8 @@ class LimitTask(Task):
 
     async def _report_breach(self, canary: Canary) -> None:
         """Before the annotations that show it are removed. The entry of the timeline pages a person."""
-        stored, record = self._snapshots.limit(canary), self._snapshots.template_record(canary)
+        stored = self._snapshots.limit(canary)
+        record = self._snapshots.template_record(canary)
         text = limit_plan.describe_breach(canary, stored, is_taken_over=self._is_taken_over(canary))
         if text and record is not None:
             entry = TimelineEntry(self._clock.now(), EntryKind.ACTION, PROMOTED_WHILE_HELD, text)

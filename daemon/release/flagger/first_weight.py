@@ -15,10 +15,12 @@ from daemon.util.concurrency.ranks import Rank
 def read_facts(
     store: Store, snapshots: SnapshotBuilder, canary: Canary, state: ReconcileState | None, *, is_failure_due: bool
 ) -> RestFacts:
-    workload, record = store.workload(canary), revisions.find_current(store.revisions(canary.ref), canary)
+    workload = store.workload(canary)
+    record = revisions.find_current(store.revisions(canary.ref), canary)
     refs = {route.ref for route in _list_flagger_routes(store, canary)}
     is_closed = all(status.at_zero for status in snapshots.route_statuses(canary) if status.ref in refs)
-    service, stable = store.services(canary.ref.namespace).get(canary.service), store.stable_workload(canary)
+    service = store.services(canary.ref.namespace).get(canary.service)
+    stable = store.stable_workload(canary)
     return RestFacts(
         canary=canary,
         workload=workload,

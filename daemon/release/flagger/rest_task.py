@@ -160,19 +160,22 @@ class RestTask(Task):
 
     def _find_frozen_weight(self, facts: RestFacts) -> float | None:
         """The weight from the start of a freeze, if Flagger has taken a step that no gate could stop."""
-        limit, present = facts.limit, self._snapshots.weight(facts.canary) or 0.0
+        limit = facts.limit
+        present = self._snapshots.weight(facts.canary) or 0.0
         is_exceeded = facts.canary.is_frozen and rest.is_running(facts.canary) and not limit.permits(present)
         return limit.weight if is_exceeded and limit.weight else None
 
     def _find_strike_weight(self, facts: RestFacts) -> float | None:
         """The first weight, if it is the limit of a strike whose suspension was undone, and the routes lack it."""
-        first, present = rest.find_first_weight(facts), self._snapshots.weight(facts.canary) or 0.0
+        first = rest.find_first_weight(facts)
+        present = self._snapshots.weight(facts.canary) or 0.0
         is_limit = facts.limit.find(Cause.STRIKE) is not None and facts.limit.weight == first
         return first if first is not None and is_limit and not is_same_weight(present, first) else None
 
     async def _continue(self, facts: RestFacts, leadership: Leadership) -> None:
         """Gives the release its first weight when the gate opens, and lets Flagger go on from there."""
-        canary, now = facts.canary, self._clock.now()
+        canary = facts.canary
+        now = self._clock.now()
         if not facts.is_at_zero:
             if now >= self._lift_times.get(canary.ref, now):
                 await self._lift(canary, leadership)

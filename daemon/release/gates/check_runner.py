@@ -123,7 +123,8 @@ class CheckRunner:
         return tuple(self._use_result(name, self._get_entry(gate, name, target), max_age) for name in names)
 
     def _use_result(self, name: str, entry: _Entry, max_age: float | None) -> CheckStatus:
-        status, was_late = self._status(name, entry), entry.late
+        status = self._status(name, entry)
+        was_late = entry.late
         entry.late, entry.missed = False, entry.task is not None
         if max_age is None or status.finished_at is None or self._checks[name].once:
             return status
@@ -180,7 +181,8 @@ class CheckRunner:
 
     def _restore_passed(self, entry: _Entry, name: str, passed: Mapping[str, CheckResult]) -> None:
         if entry.result is None and entry.task is None and self._checks[name].once and name in passed:
-            entry.result, entry.at = passed[name], self._clock.now()
+            entry.result = passed[name]
+            entry.at = self._clock.now()
 
     @staticmethod
     def _status(name: str, entry: _Entry) -> CheckStatus:
@@ -210,7 +212,9 @@ class CheckRunner:
             entry.result, entry.at, entry.late = result, self._clock.now(), entry.missed
         finally:
             entry.ended = asyncio.get_running_loop().time()
-            entry.task, entry.began, entry.missed = None, None, False
+            entry.task = None
+            entry.began = None
+            entry.missed = False
         self._observer.check_finished(gate, target, self._status(name, entry))
 
     @contextlib.asynccontextmanager

@@ -123,7 +123,8 @@ class GateContext:
 
         Flagger skips ``confirm-rollout`` for a commit that arrives during a release, and ``pre-rollout`` is optional.
         """
-        unpassed, profile = self._find_unpassed(canary), self.profile(canary)
+        unpassed = self._find_unpassed(canary)
+        profile = self.profile(canary)
         earlier = _EARLIER_GATES.get(webhook_type, ())
         owed = {gate for gate in earlier if unpassed.intersection(check_names(gate, profile))}
         if webhook_type is WebhookType.CONFIRM_TRAFFIC_INCREASE and not self.weight(canary):
@@ -132,7 +133,8 @@ class GateContext:
 
     def _find_unpassed(self, canary: Canary) -> set[str]:
         """The traffic limit stops a template that Flagger has not noticed."""
-        profile, record = self.profile(canary), self.record(canary)
+        profile = self.profile(canary)
+        record = self.record(canary)
         is_replaced = revisions.is_template_replaced(record, self._store.workload(canary))
         if profile is None or is_replaced:
             return set()
@@ -193,7 +195,9 @@ class GateContext:
 
     def stage(self, canary: Canary) -> dict[str, Any] | None:
         """Returns the stage and its soak time for the API. ``None`` if the revision is in no stage."""
-        profile, record, weight = self.profile(canary), self.record(canary), self._snapshots.weight(canary)
+        profile = self.profile(canary)
+        record = self.record(canary)
+        weight = self._snapshots.weight(canary)
         is_asked = self.is_asked(canary, WebhookType.CONFIRM_TRAFFIC_INCREASE)
         uses_gates = is_asked and not (canary.skips_gates or self._limits.are_assumed)
         if not uses_gates or profile is None or record is None or weight is None or record.is_ended:
@@ -212,7 +216,8 @@ class GateContext:
         self, webhook_type: WebhookType, canary: Canary, profile: GateProfile | None
     ) -> CheckTarget | None:
         """Returns what the checks examine. ``None`` if the pod template of the revision is unknown."""
-        record, workload = self.record(canary, webhook_type), self._store.workload(canary)
+        record = self.record(canary, webhook_type)
+        workload = self._store.workload(canary)
         template, images = _revision_template(record, workload)
         if not template:
             return None
@@ -240,10 +245,8 @@ class GateContext:
     def _find_own_service(self, canary: Canary) -> str:
         if canary.canary_service or canary.has_controller:
             return ""
-        workloads, services = (
-            self._store.workloads(canary.workload_namespace),
-            self._store.services(canary.workload_namespace),
-        )
+        workloads = self._store.workloads(canary.workload_namespace)
+        services = self._store.services(canary.workload_namespace)
         return find_own_service(self._store.workload(canary), workloads.values(), services.values())
 
     def known_results(
@@ -260,7 +263,8 @@ class GateContext:
         recorded = {one.name: one for one in (record.checks if record is not None else ()) if one.gate == gate}
         found = []
         for name in names:
-            status, entry = by_name.get(name), recorded.get(name)
+            status = by_name.get(name)
+            entry = recorded.get(name)
             if (status is None or status.result is None) and entry is not None:
                 status = CheckStatus(name, CheckResult(entry.state, entry.detail), entry.at)
             found.append(status or CheckStatus(name, None, None))

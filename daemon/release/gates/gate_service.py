@@ -259,7 +259,8 @@ class GateService:
 
     async def _permit(self, canary: Canary, decide: Callable[[Canary], GateAnswer]) -> GateAnswer:
         """The cache can close a gate. It opens only if a live read gives the same answer (invariant 17)."""
-        answer, weight = decide(canary), self.context.weight(canary)
+        answer = decide(canary)
+        weight = self.context.weight(canary)
         if not answer.opened or answer is _DRY_RUN:
             return answer
         try:
@@ -275,7 +276,8 @@ class GateService:
         return decide(latest)
 
     async def _use_approval(self, canary: Canary, results: GateResults) -> GateAnswer:
-        record, approval = self.context.record(canary), canary.approval
+        record = self.context.record(canary)
+        approval = canary.approval
         if record is None or record.started_at is None or approval is None or self._canaries is None:
             return closed_as_unknown("the use of the approval cannot be recorded")
         if set(approval.used_by) != set(approval.by):
@@ -309,7 +311,8 @@ class GateService:
         state = self._states.get_or_create(canary.ref)
         request = state.request
         has_outage = revisions.has_outage(revisions.find_current(self._store.revisions(canary.ref), canary))
-        snapshot, is_urgent = self.context.snapshot_of_rollback(state), has_outage and not self._limits.keeps_pods
+        snapshot = self.context.snapshot_of_rollback(state)
+        is_urgent = has_outage and not self._limits.keeps_pods
         if delay := propagation.find_delay(snapshot, self._limits.propagation, is_urgent=is_urgent):
             detail = f"the routes are at 0, and the pods stay for {delay:.0f} s more, until all proxies have the routes"
             return closed_gate(Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE, detail)

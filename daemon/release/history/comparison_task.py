@@ -47,7 +47,8 @@ class _Recording:
         end = max(round(now), self.sampled_at + 1)
         if new.requests or old.requests:
             self.course = comparison.add_period(self.course, Period(self.sampled_at, end, new, old))
-            self.last, self.sampled_at = totals, end
+            self.last = totals
+            self.sampled_at = end
         elif not has_traffic:
             self.sampled_at = round(now)
 
@@ -76,8 +77,10 @@ class ComparisonTask(Task):
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         if leadership is not self._leadership:
-            self._leadership, self._recordings = leadership, {}
-        canary, now = self._store.canary(ref), self._clock.now().timestamp()
+            self._leadership = leadership
+            self._recordings = {}
+        canary = self._store.canary(ref)
+        now = self._clock.now().timestamp()
         record = find_current(self._store.revisions(ref), canary) if canary is not None else None
         totals = self._read_totals(canary) if canary is not None else None
         if ref not in self._recordings:
@@ -90,7 +93,8 @@ class ComparisonTask(Task):
         page = bake_failures.find_open(self._store.records(ref), self._store.revisions(ref), self._clock.now())
         usual = _BAKE_WRITE_SECONDS if recording.is_bake and page is None else WRITE_SECONDS
         interval = max(usual, len(self._recordings) / _WRITES_PER_SECOND)
-        step, is_over = interval / _PERIODS_PER_WRITE, True
+        step = interval / _PERIODS_PER_WRITE
+        is_over = True
         if (
             canary
             and record
@@ -113,9 +117,11 @@ class ComparisonTask(Task):
         return step if not is_over or self.concerns(ref) else None
 
     async def _write(self, recording: _Recording, leadership: Leadership, *, final: bool) -> None:
-        ref, name = recording.record.canary, recording.record.name
+        ref = recording.record.canary
+        name = recording.record.name
         if recording.course and any(one.name == name for one in self._store.revisions(ref)):
-            text, recording.written_at = recording.dump(final=final), self._clock.now().timestamp()
+            text = recording.dump(final=final)
+            recording.written_at = self._clock.now().timestamp()
             leadership.check()
             await self._revision_updater.update(ref, name, lambda record: dataclasses.replace(record, comparison=text))
 

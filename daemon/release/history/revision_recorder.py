@@ -60,7 +60,8 @@ _RECHECK_SECONDS = 2.0
 """While entries wait for their record. A change of the canary ends the wait."""
 _COUNT_INTERVAL_SECONDS = 60.0
 """Between two writes that only increase the count of a repeated entry."""
-_BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS = 0.2, 30.0
+_BACKOFF_INITIAL_SECONDS = 0.2
+_BACKOFF_MAX_SECONDS = 30.0
 _CONCURRENCY = 16
 """Simultaneous writes for all canaries. More could delay the writes of a rollback (invariant 2)."""
 _MAX_WAIT_FOR_RECORD = datetime.timedelta(seconds=60)
@@ -163,7 +164,8 @@ class RevisionRecorder:
         self, records: tuple[CanaryRevision, ...], observation: RevisionObservation
     ) -> tuple[CanaryRevision, ...]:
         """An earlier release changes only if its version returns, or if an event is about it."""
-        canary, deployment = observation.canary, observation.deployment
+        canary = observation.canary
+        deployment = observation.deployment
         workloads = filter(None, (observation.workload, deployment and deployment.workload))
         templates = {*self._pending.get(canary.ref, ()), *(workload.template_hash for workload in workloads)}
         return tuple(
@@ -184,7 +186,8 @@ class RevisionRecorder:
     def _observe(self, canary: Canary) -> RevisionObservation:
         versions = [route.resource_version for route in self._store.routes(canary)]
         highest = max((version for version in versions if version.isdigit()), key=int, default="")
-        workload, stable = self._store.workload(canary), self._store.stable_workload(canary)
+        workload = self._store.workload(canary)
+        stable = self._store.stable_workload(canary)
         has_primary = controller_of(canary).traits.copies_to_stable
         observation = RevisionObservation(
             now=self._clock.now(),
@@ -204,8 +207,11 @@ class RevisionRecorder:
         return self._add_deployment(observation)
 
     def _add_deployment(self, observation: RevisionObservation) -> RevisionObservation:
-        canary, workload, stable = observation.canary, observation.workload, observation.stable
-        records, deployed = self._store.revisions(canary.ref), stable or workload
+        canary = observation.canary
+        workload = observation.workload
+        stable = observation.stable
+        records = self._store.revisions(canary.ref)
+        deployed = stable or workload
         since = formats.add_seconds(observation.now, -observation.bake_seconds)
         if (deployment := deployments.find(canary, deployed, records, since)) is None:
             return observation
@@ -280,14 +286,16 @@ class RevisionRecorder:
         ``confirmed`` collects the ends that a live read has followed.
         """
         ref = canary.ref
-        records, observation = self._store.revisions(ref), self._observe(canary)
+        records = self._store.revisions(ref)
+        observation = self._observe(canary)
         workload = observation.workload
         asked = workload is not None and workload.template_hash in self._pending.get(ref, {})
         new = revision_updates.plan_new_record(observation, records, asked=asked)
         if new is not None:
             await self._store.put_answer(self._revisions.create(new))
             return None
-        concerned, current = self._list_concerned(records, observation), find_current(records, canary)
+        concerned = self._list_concerned(records, observation)
+        current = find_current(records, canary)
         if summary := next((record for record in concerned if record.is_summary), None):
             await self._read_again(summary)
             return None
@@ -329,7 +337,8 @@ class RevisionRecorder:
             elif not (skip_counts and revision_updates.is_same_status(record, after)):
                 await self._store.put_answer(self._revisions.update_status(record, after))
                 self._written_at[ref] = asyncio.get_running_loop().time()
-                pending, written = {}, True
+                pending = {}
+                written = True
         finally:
             for template, unwritten in pending.items():
                 if unwritten:
@@ -492,7 +501,8 @@ class TimelineObserver(Observer):
         self._add_entry(canary, entry)
 
     def check_finished(self, gate: str, target: CheckTarget, status: CheckStatus) -> None:
-        result, now = status.result, status.finished_at or self._clock.now()
+        result = status.result
+        now = status.finished_at or self._clock.now()
         if result is None:
             return
         check = CheckRecord(gate, status.name, result.state, result.detail, now)

@@ -107,12 +107,14 @@ def _examine_pod(pod: Json, now: datetime.datetime) -> Iterator[Finding]:
 def _examine_container(container: Json, now: datetime.datetime, *, is_init: bool) -> Finding | None:
     subject = f"{'init container' if is_init else 'container'} {text(container.get('name'))}"
     state = mapping(container.get("state"))
-    reason, message = text(at(state, "waiting", "reason")), text(at(state, "waiting", "message"))
+    reason = text(at(state, "waiting", "reason"))
+    message = text(at(state, "waiting", "message"))
     if reason in _IMAGE_REASONS:
         image = text(container.get("image"))
         if reason in _PULL_REASONS:
             # The kubelet alternates between two reasons, and each layer of its message repeats the image.
-            reason, message = "ImagePullBackOff", message.rpartition(f'{image}"')[2].lstrip(": ")
+            reason = "ImagePullBackOff"
+            message = message.rpartition(f'{image}"')[2].lstrip(": ")
         return Finding(StartCause.IMAGE, f"the image {image} of {subject} cannot be pulled ({reason})", message)
     if reason in _CREATION_REASONS:
         return Finding(StartCause.CONFIGURATION, f"{subject} cannot be created", message)
@@ -135,14 +137,16 @@ def _has_recovered(container: Json, last_run: Json, now: datetime.datetime) -> b
     running_since = formats.parse_time(at(container, "state", "running", "startedAt"))
     if running_since is None:
         return False
-    began, ended = formats.parse_time(last_run.get("startedAt")), formats.parse_time(last_run.get("finishedAt"))
+    began = formats.parse_time(last_run.get("startedAt"))
+    ended = formats.parse_time(last_run.get("finishedAt"))
     if container.get("ready") or began is None or ended is None:
         return now - running_since > _SURVIVAL
     return now - running_since > _SURVIVAL + (ended - began)
 
 
 def _describe_exit(subject: str, run: Json) -> Finding:
-    reason, code = text(run.get("reason")), run.get("exitCode")
+    reason = text(run.get("reason"))
+    code = run.get("exitCode")
     if reason == "OOMKilled":
         return Finding(StartCause.MEMORY, f"{subject} runs out of memory (OOMKilled)")
     if reason in _NEVER_RAN_REASONS:

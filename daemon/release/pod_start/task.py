@@ -73,7 +73,8 @@ class PodStartTask(Task):
         return pods is not None and (not pods.are_ready or pods.start is not None)
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
-        pods, now = self._find_pods(ref), self._clock.now()
+        pods = self._find_pods(ref)
+        now = self._clock.now()
         if pods is None:
             self._waiting_since.pop(ref, None)
             return None
@@ -94,7 +95,8 @@ class PodStartTask(Task):
         return interval
 
     def _find_pods(self, ref: CanaryRef) -> NewPods | None:
-        store, canary = self._store, self._store.canary(ref)
+        store = self._store
+        canary = self._store.canary(ref)
         if canary is None:
             return None
         return find_new_pods(canary, store.workload(canary), store.stable_workload(canary), store.revisions(ref))

@@ -44,7 +44,8 @@ class CheckFailures:
         return self if (self.revision, self.weight) == (revision, weight) else CheckFailures(revision, weight)
 
     def add(self, results: Iterable[CheckStatus]) -> CheckFailures:
-        counts, definite = dict(self.counts), set(self.definite)
+        counts = dict(self.counts)
+        definite = set(self.definite)
         for check in results:
             if check.result is None or check.result.state is CheckState.UNDECIDED:
                 continue
@@ -148,7 +149,8 @@ def must_restart(
     ``increase`` is the revision and the weight of the last increase, if known. That write can complete after the new
     revision is deployed. Without ready stable pods, the stages do not restart (invariant 9).
     """
-    canary, record = state.canary, state.record
+    canary = state.canary
+    record = state.record
     if stable is not None and not stable.can_serve:
         return False
     if increase is not None and is_same_weight(increase[1], state.weight or 0.0):
@@ -188,7 +190,8 @@ def is_zeroed_by_other_replica(
 
 def plan_step(state: StageInput) -> NextStep:
     """The next step."""
-    canary, weight = state.canary, state.weight
+    canary = state.canary
+    weight = state.weight
     if canary.has_controller:
         return Wait(f"{canary.controller} manages the canary")
     if state.rollback is not None:
@@ -216,7 +219,8 @@ def _plan_running(state: StageInput, weight: float) -> NextStep:
 
 
 def _plan_next_stage(state: StageInput, weight: float) -> NextStep:
-    canary, profile = state.canary, state.profile
+    canary = state.canary
+    profile = state.profile
     if profile is None:
         return Wait(f"gates.profiles has no profile {canary.profile!r}")
     if not profile.stages:
@@ -277,7 +281,8 @@ def _health_gates(state: StageInput, weight: float) -> tuple[WebhookType, ...]:
 
 
 def _plan_advance(state: StageInput, weight: float) -> NextStep:
-    canary, advance = state.canary, state.canary.advance_request
+    canary = state.canary
+    advance = state.canary.advance_request
     if advance is None:
         return _plan_checks(state, weight)
     if not exceeds(advance.weight, weight):
@@ -352,7 +357,10 @@ def needs_finish_plan(canary: Canary) -> bool:
 
 def plan_finish(state: FinishInput) -> FinishStep:
     """The next step."""
-    canary, workload, stable, record = state.canary, state.workload, state.stable, state.record
+    canary = state.canary
+    workload = state.workload
+    stable = state.stable
+    record = state.record
     if canary.is_removed and state.fresh and state.rollback is None and not state.at_zero:
         # The remaining rules lead to no pods.
         is_ready = stable is not None and stable.ready_replicas > 0

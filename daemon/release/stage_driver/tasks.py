@@ -127,7 +127,8 @@ class StageDriver(Task):
         return 0.0 if failures.definite and not state.failed else pause
 
     async def _increase(self, state: StageInput, step: AskGates, leadership: Leadership) -> None:
-        canary, weight = state.canary, state.weight or 0.0
+        canary = state.canary
+        weight = state.weight or 0.0
         if (
             await self._is_healthy(canary, weight, step.health)
             and await self._will_last(canary, weight, step.weight)
@@ -158,7 +159,9 @@ class StageDriver(Task):
         return step if latest == step else steps.Wait("the canary has just changed")
 
     def _awaits_record(self, canary: Canary, weight: float | None) -> bool:
-        ref, now, records = canary.ref, self._clock.now(), self._store.records(canary.ref)
+        ref = canary.ref
+        now = self._clock.now()
+        records = self._store.records(canary.ref)
         revision, since = self._zeroed.pop(ref, (canary.revision, None))
         if weight != 0 or revision != canary.revision or any(one.is_active for one in records):
             return False
@@ -181,7 +184,8 @@ class StageDriver(Task):
 
     def _build_input(self, canary: Canary, weight: float | None, leadership: Leadership) -> StageInput:
         failures = self._find_failures(canary, weight)
-        record, stable = self._gate_context.record(canary), self._store.reachable_stable(canary)
+        record = self._gate_context.record(canary)
+        stable = self._store.reachable_stable(canary)
         workload = self._store.workload(canary)
         state = StageInput(
             canary=canary,
@@ -214,7 +218,8 @@ class StageDriver(Task):
 
     def _accepted_gates(self, canary: Canary) -> frozenset[WebhookType]:
         """Returns the acceptance gates that have opened, from the record and from memory if there is no record yet."""
-        record, known = self._gate_context.record(canary), self._accepted.get(canary.ref)
+        record = self._gate_context.record(canary)
+        known = self._accepted.get(canary.ref)
         recorded = [record.gate(kind) for kind in ACCEPTANCE_GATES] if record is not None else []
         opened = frozenset(WebhookType(gate.hook) for gate in recorded if gate is not None and gate.opened)
         return opened | (known[1] if known is not None and known[0] == canary.revision else frozenset())

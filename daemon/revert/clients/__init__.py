@@ -50,7 +50,8 @@ class KubernetesRevertClient:
 
     async def write_template(self, canary: Canary, state: RevertState, template: PodTemplate, revert: Revert) -> None:
         resource, document = await self._adapter(canary).read_workload(canary)
-        current, metadata = document["spec"]["template"], document["metadata"]
+        current = document["spec"]["template"]
+        metadata = document["metadata"]
         if version.template_hash(current) != state.workload.template_hash:
             raise errors.Conflict(f"the pod template of {state.workload.name} has changed")
         value = deployments.write_revert(revert)
@@ -75,14 +76,17 @@ class KubernetesRevertClient:
 
         Among several, it takes the one with the settings of the target, because a release can change only those.
         """
-        namespace, name = canary.workload_namespace, canary.stable_workload
+        namespace = canary.workload_namespace
+        name = canary.stable_workload
         document = await self._client.get(DEPLOYMENTS, namespace, name)
         _, target = await self._adapter(canary).read_workload(canary)
-        stable, wanted = deployments.read_deployment(document), deployments.read_deployment(target)
+        stable = deployments.read_deployment(document)
+        wanted = deployments.read_deployment(target)
         _, stable_history = await self.read_history(canary)
         same_images = [template for template in stable_history if template.images == images]
         same_version = [template for template in same_images if template.identity.matches(wanted.identity)]
-        revert, current = wanted.revert, document["spec"]["template"]
+        revert = wanted.revert
+        current = document["spec"]["template"]
         has_spec = stable.all_images == images and (stable.has_version_of(wanted) or not same_version)
         # After a release of only ConfigMaps, the primary has the right spec all along. It needs new pods, once.
         restart_at = (
@@ -109,7 +113,8 @@ class KubernetesRevertClient:
         expected, or the canary another one than the person has seen. Returns the fields that it has added. A deployment
         tool does not own them, so it never removes them.
         """
-        namespace, name = canary.workload_namespace, canary.stable_workload
+        namespace = canary.workload_namespace
+        name = canary.stable_workload
         source = await self._client.get(DEPLOYMENTS, namespace, canary.workload)
         _, stable = await self._adapter(canary).read_workload(canary)
         current = stable["spec"]["template"]
@@ -186,7 +191,8 @@ def build_stable_template(
 
     The labels of the stable pods stay, except for version labels that are not ``selected`` by a Service or a subset.
     """
-    stable_metadata, canary_metadata = stable.get("metadata") or {}, canary.get("metadata") or {}
+    stable_metadata = stable.get("metadata") or {}
+    canary_metadata = canary.get("metadata") or {}
     annotations = {**(stable_metadata.get("annotations") or {}), **(canary_metadata.get("annotations") or {})}
     labels = {**(canary_metadata.get("labels") or {}), **(stable_metadata.get("labels") or {})}
     versions = {name: value for name, value in pod_selectors.read_labels(canary).items() if name.endswith("version")}

@@ -95,7 +95,8 @@ def _list_bare_names(entry: Entry) -> set[str]:
 
 def explain(facts: RevertFacts, log: Log, progress: Progress, doubt: str, meant: Sequence[Entry] = ()) -> str:
     """Each command has a line of its own, so that a person can paste it. The versions in ``meant`` come first."""
-    ref, lines = facts.canary.ref, [to_single_line(f"{doubt}; nothing is changed")]
+    ref = facts.canary.ref
+    lines = [to_single_line(f"{doubt}; nothing is changed")]
     if progress is Progress.RUNNING:
         lines += ["To stop the canary:", f"  {pullback_command('rollback', ref, '--reason harms-users')}"]
     options: dict[str, Entry] = {}

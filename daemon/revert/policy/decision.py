@@ -69,7 +69,9 @@ class _Revert:
 
     def reach_number(self, number: int, name: str) -> RevertDecision:
         """A template gets a new number when it returns. Its earlier ones count too, so the command can be repeated."""
-        facts, log, workload = self.facts, self.log, self.facts.state.workload.name
+        facts = self.facts
+        log = self.log
+        workload = self.facts.state.workload.name
         template = next((template for template in facts.history if number in template.numbers), None)
         builds = choices.list_builds(facts, log, name)
         if template is None:
@@ -92,12 +94,15 @@ class _Revert:
     def reach_name(self, name: str) -> RevertDecision:
         entry = choices.find(self.facts, self.log, name)
         if entry is NO_ENTRY:
-            shown, workload = truncate_line(name, _MAX_NAME_LENGTH), self.facts.state.workload.name
+            shown = truncate_line(name, _MAX_NAME_LENGTH)
+            workload = self.facts.state.workload.name
             return self._ask(f"{shown} names no version of {workload}, or several")
         return self._reach(Target(entry, "chosen with --to"))
 
     def reach_default(self) -> RevertDecision:
-        facts, log, progress = self.facts, self.log, self.progress
+        facts = self.facts
+        log = self.log
+        progress = self.progress
         is_explained = log.serving.recorded.has_new_content or log.serving.has_returned
         can_lack_copy = progress is Progress.PROMOTED and not is_explained
         if can_lack_copy and (problem := refuse_config_revert(facts.state, facts.revisions, facts.served)):
@@ -112,8 +117,11 @@ class _Revert:
     # -- the way to it
 
     def _reach(self, target: Target) -> RevertDecision:
-        facts, log, progress = self.facts, self.log, self.progress
-        is_serving, is_deployed = self._is_met(target, log.serving), self._is_met(target, log.deployed)
+        facts = self.facts
+        log = self.log
+        progress = self.progress
+        is_serving = self._is_met(target, log.serving)
+        is_deployed = self._is_met(target, log.deployed)
         if is_deployed and is_reverting(facts, log, progress):
             return self._continue()
         if is_serving and progress is Progress.RUNNING and not self._is_met(target, log.incoming):
@@ -165,7 +173,8 @@ class _Revert:
 
     def _end(self, idle: ContinueRevert | AlreadyUndone) -> RevertDecision:
         """A command that changes nothing, and waits for nothing, does not succeed while a version that paged serves."""
-        log, last = self.log, find_last_release(self.facts)
+        log = self.log
+        last = find_last_release(self.facts)
         pages = failures.list_open_pages(self.facts, log) if self._is_settled else []
         if log.is_undo or not log.has_returned:
             return self._ask(f"{log.serving.name} serves, but it has paged too") if pages else idle

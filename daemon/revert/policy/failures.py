@@ -50,11 +50,13 @@ def find_unfailed(facts: RevertFacts, log: Log) -> Entry:
 
 def follows_trial(facts: RevertFacts, log: Log) -> bool:
     """Whether people have tried a setting soon after new images, and taken it back. Nothing blames that setting."""
-    stored, revert = facts.configuration.history.stable, facts.state.workload.last_revert
+    stored = facts.configuration.history.stable
+    revert = facts.state.workload.last_revert
     same_images = list(itertools.takewhile(lambda entry: entry.version.has_images_of(log.serving.version), stored))
     if not 1 < len(same_images) < len(stored):
         return False
-    trial, first = same_images[1], same_images[-1]
+    trial = same_images[1]
+    first = same_images[-1]
     is_blamed = list_pages(facts, log, log.undone) or (revert is not None and revert.at > trial.recorded_at)
     return trial.recorded_at - first.recorded_at < bake_failures.INCIDENT and not is_blamed
 

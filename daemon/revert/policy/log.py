@@ -109,11 +109,14 @@ def catch_up(
     """The leader can be a moment behind, or away. So a revert applies the same update to what it has just read."""
     if not history.versions:
         return ConfigFacts(config_maps=config_maps)
-    canary, state = dataclasses.replace(facts.canary, is_way_back=facts.is_way_back), facts.state
+    canary = dataclasses.replace(facts.canary, is_way_back=facts.is_way_back)
+    state = facts.state
     if canary.has_controller:
-        workload, stable = as_replica_set_has_it(state.workload, canary, facts.history), state.stable
+        workload = as_replica_set_has_it(state.workload, canary, facts.history)
+        stable = state.stable
     else:
-        workload, stable = facts.canary_workload or state.workload, state.workload
+        workload = facts.canary_workload or state.workload
+        stable = state.workload
     # Only the leader lets time pass, because the clock of a laptop can be wrong.
     now = max(recorded.recorded_at for recorded in history.versions)
     observed = Observation(now, canary, workload, stable, facts.is_rolled_back, config_maps, copies)

@@ -16,9 +16,12 @@ from daemon.traffic.controllers.kinds import controller_of
 
 def deploy(facts: RevertFacts, log: Log, target: Target, *, restarts: bool = False) -> ChosenVersion:
     """``restarts``: it needs new pods, even if no ConfigMap changes."""
-    wanted, serving, deployed = target.entry, log.serving, log.deployed
+    wanted = target.entry
+    serving = log.serving
+    deployed = log.deployed
     planned = restoration.plan(facts, wanted.template, serving.template)
-    is_serving, is_stable_template = wanted.is_same(serving), wanted.has_template_of(serving)
+    is_serving = wanted.is_same(serving)
+    is_stable_template = wanted.has_template_of(serving)
     # Pods read most of their configuration only when they start.
     has_pods = wanted.template.has_pods or is_stable_template or wanted.has_template_of(deployed)
     restarts |= (bool(planned.writes) and has_pods) or (is_stable_template and not is_serving)
@@ -44,9 +47,12 @@ def deploy(facts: RevertFacts, log: Log, target: Target, *, restarts: bool = Fal
 
 def skip_steps(facts: RevertFacts, log: Log, target: Target) -> ChosenVersion:
     """The template stays as people have deployed it, so that no deployment tool finds a difference."""
-    deployed, serving, has_leftover = log.deployed, log.serving, facts.configuration.history.leftover is not None
+    deployed = log.deployed
+    serving = log.serving
+    has_leftover = facts.configuration.history.leftover is not None
     planned = restoration.plan(facts, deployed.template, serving.template)
-    is_stable_template, is_serving = deployed.has_template_of(serving), deployed.is_same(serving)
+    is_stable_template = deployed.has_template_of(serving)
+    is_serving = deployed.is_same(serving)
     # Until Flagger has noticed a new ConfigMap, nothing in its status tells this release from the last one.
     is_unnamed = is_stable_template and not facts.canary.is_under_analysis
     if (planned.writes or is_unnamed) and deployed.is_kept:
@@ -86,7 +92,8 @@ def take_leftover(facts: RevertFacts, log: Log, good: Entry, *, is_settled: bool
 
 def _find_stale_pods(facts: RevertFacts, stable: Entry, planned: restoration.Restoration) -> tuple[str, ...] | None:
     """The stable pods that have started with the content that the revert takes away. None if all need a restart."""
-    leftover, starts = facts.configuration.history.leftover, facts.configuration.pod_starts
+    leftover = facts.configuration.history.leftover
+    starts = facts.configuration.pod_starts
     if leftover is None or not starts or planned.suspects or not leftover.is_shared:
         return None
     # A release that a commit has overtaken can have had other content, of which the leftover does not know.

@@ -42,7 +42,8 @@ def find_progress(facts: RevertFacts, log: Log) -> Progress:
 
 def is_reverting(facts: RevertFacts, log: Log, progress: Progress) -> bool:
     """The annotation of a revert stays on its workload, so it can be older than the last release."""
-    canary, revert = facts.canary, facts.state.workload.revert
+    canary = facts.canary
+    revert = facts.state.workload.revert
     if revert is None or _has_only_new_content(log):
         return False
     if progress is Progress.PROMOTED or canary.analysis_skipped is not None:
@@ -63,7 +64,9 @@ def _has_only_new_content(log: Log) -> bool:
 
 
 def _find_under_controller(facts: RevertFacts, log: Log) -> Progress:
-    canary, deployed, serving = facts.canary, log.deployed, log.serving
+    canary = facts.canary
+    deployed = log.deployed
+    serving = log.serving
     if canary.promotion_failed:
         return Progress.PROMOTED
     observed = find_named(facts, canary.revision, deployed.template)
@@ -88,8 +91,10 @@ def _find_under_controller(facts: RevertFacts, log: Log) -> Progress:
 
 def _has_reached_stable(facts: RevertFacts, log: Log) -> bool:
     """Without a controller, the routes and the phase of a record can lag behind a pipeline. So stable decides."""
-    released, is_canary = log.incoming, facts.weight or facts.is_rolled_back
-    is_removed, has_images = facts.canary_workload is None, released.version.has_images_of(log.serving.version)
+    released = log.incoming
+    is_canary = facts.weight or facts.is_rolled_back
+    is_removed = facts.canary_workload is None
+    has_images = released.version.has_images_of(log.serving.version)
     if is_canary and not (is_removed or released.is_same(log.serving)):
         # A chart can always give the canary other settings. Then only new images show the promotion.
         has_new_images = has_images and not released.version.has_images_of(log.previous.version)
@@ -101,7 +106,8 @@ def _has_reached_stable(facts: RevertFacts, log: Log) -> bool:
 
 def _has_stable_changed(facts: RevertFacts, log: Log, *, margin: datetime.timedelta) -> bool:
     """Whether stable has got its version after the canary. Without a record of that, it must be later by ``margin``."""
-    workload, last = facts.canary_workload, find_last_release(facts)
+    workload = facts.canary_workload
+    last = find_last_release(facts)
     if last is not None and (workload is None or workload.template_hash == last.template_hash):
         has_other_spec = read_spec_hash(last.stable_content) not in {"", log.serving.version.spec_hash}
         # A record before schema version 10 has only its phase. And a release of only a setting keeps the spec.

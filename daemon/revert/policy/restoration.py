@@ -59,7 +59,8 @@ class Restoration:
     def describe(self) -> list[str]:
         """One line for each object, for a confirmation."""
         shared = (f"gives that data to {name} too, but keeps its pods" for name in self.sharers)
-        restored, left = (f"restores {write}" for write in self.writes), (f"leaves {left}" for left in self.left)
+        restored = (f"restores {write}" for write in self.writes)
+        left = (f"leaves {left}" for left in self.left)
         deleted = (f"deletes pod {pod}, which has started with other data" for pod in self.stale_pods)
         return [*restored, *shared, *deleted, *left]
 
@@ -86,8 +87,10 @@ def list_missing(facts: RevertFacts, wanted: PodTemplate, restoration: Restorati
 def _plan_config_map(
     facts: RevertFacts, wanted: PodTemplate, name: str, *, has_hint: bool
 ) -> ConfigWrite | Left | None:
-    known, label = facts.configuration, f"ConfigMap {name}"
-    current, history = known.config_maps.get(name), known.history
+    known = facts.configuration
+    label = f"ConfigMap {name}"
+    current = known.config_maps.get(name)
+    history = known.history
     digest = wanted.identity.config_maps.get(name, UNKNOWN)
     if digest == UNKNOWN:
         return Left(label, "Pullback does not know its earlier data", has_hint)

@@ -93,7 +93,8 @@ def _choose_after_stop(facts: RevertFacts, log: Log) -> Choice:
 
 
 def _choose_during_release(facts: RevertFacts, log: Log, progress: Progress) -> Choice:
-    canary, incoming = facts.canary, log.incoming
+    canary = facts.canary
+    incoming = log.incoming
     if _is_undo(log):
         if canary.is_held and facts.is_way_back:
             return Question("the canary is the last good version, but the detection suspects it too")
@@ -120,7 +121,9 @@ def _choose_during_release(facts: RevertFacts, log: Log, progress: Progress) -> 
 
 
 def _choose_last_good(facts: RevertFacts, log: Log) -> Choice:
-    last_good, unfailed, doubt = log.last_good, failures.find_unfailed(facts, log), _find_doubt(facts, log)
+    last_good = log.last_good
+    unfailed = failures.find_unfailed(facts, log)
+    doubt = _find_doubt(facts, log)
     if not last_good.is_kept:
         return Question(f"no record shows which earlier version of {facts.state.workload.name} was good")
     if unfailed is not last_good and unfailed.is_kept:
@@ -143,7 +146,8 @@ def _find_doubt(facts: RevertFacts, log: Log) -> str:
 
 def _differs_only_in_metadata(facts: RevertFacts, log: Log) -> bool:
     """A restart soon after a release is no difference, because it belongs to the incident of that release."""
-    serving, renewed = log.serving, log.renewed
+    serving = log.serving
+    renewed = log.renewed
     if renewed is NO_ENTRY:
         return False
     is_relabelled = not serving.has_checksums_of(renewed) or serving.template.labels != renewed.template.labels
@@ -171,7 +175,9 @@ def _is_undo(log: Log) -> bool:
 
 def _can_be_undo(facts: RevertFacts, log: Log) -> bool:
     """Whether the canary resembles an earlier version, other than the one that people have just undone."""
-    incoming, serving, known = log.incoming, log.serving, facts.configuration
+    incoming = log.incoming
+    serving = log.serving
+    known = facts.configuration
     # Two releases in a row can have changed unknown content. Its checksum need not return, as it often covers labels.
     checksums = (serving.has_checksums_of(other) for other in (log.renewed, incoming))
     can_have_earlier_content = incoming.has_spec_of(log.renewed) and not any(checksums)
@@ -221,7 +227,8 @@ def _is_stable_deployed(facts: RevertFacts, log: Log) -> bool:
 
 def _was_kept(facts: RevertFacts, log: Log) -> datetime.datetime | None:
     """When a revert has written the stable template. If it has spared all pods, no release shows that."""
-    revert, serving = facts.state.workload.last_revert, log.serving
+    revert = facts.state.workload.last_revert
+    serving = log.serving
     if revert is None or revert.template_hash != serving.template.template_hash:
         return None
     return revert.at if serving.version.config_maps else None

@@ -77,7 +77,8 @@ class ConfigurationTask(Task):
         return canary.workload_namespace == canary.ref.namespace and self._is_protected(canary)
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
-        canary, last = self._store.canary(ref), self._last_reads.pop(ref, None)
+        canary = self._store.canary(ref)
+        last = self._last_reads.pop(ref, None)
         if canary is None:
             return None
         if not self._may_keep(canary):
@@ -112,8 +113,10 @@ class ConfigurationTask(Task):
         return [template for template in known if template.revision == canary.revision]
 
     async def _read(self, observed: Observation, templates: Sequence[PodTemplate]) -> Observation:
-        canary, stable = observed.canary, observed.stable
-        history, namespace = canary.configuration, canary.ref.namespace
+        canary = observed.canary
+        stable = observed.stable
+        history = canary.configuration
+        namespace = canary.ref.namespace
         workload = as_replica_set_has_it(observed.workload, canary, templates)
         names = [*workload.config_sources.config_maps, *history.stable_names]
         if stable is not None and not canary.has_controller:
@@ -139,7 +142,8 @@ class ConfigurationTask(Task):
 
     async def _store_update(self, update: HistoryUpdate, leadership: Leadership) -> None:
         """The digests come first, because a page needs them, and a quota can refuse the copies."""
-        canary, needed = update.observed.canary, update.history.digests
+        canary = update.observed.canary
+        needed = update.history.digests
         copies = {digest: name for digest, name in update.history.copies.items() if digest in needed}
         missing = sorted((needed - copies.keys()) & update.contents.keys())
         records = self._store.configuration_records(canary.ref)
@@ -166,7 +170,8 @@ class ConfigurationTask(Task):
     async def _write(
         self, record: CanaryRevision, update: HistoryUpdate, copies: dict[str, str], leadership: Leadership
     ) -> CanaryRevision:
-        history, observed = replace(update.history, copies=copies), update.observed
+        history = replace(update.history, copies=copies)
+        observed = update.observed
         lacks_copy = not update.contents.keys().isdisjoint(history.digests - copies.keys())
         others = self._list_other_workloads(observed.canary) if any(history.list_changes()) else []
         history = replace(
@@ -182,7 +187,8 @@ class ConfigurationTask(Task):
 
     def _list_other_workloads(self, canary: Canary) -> list[Workload]:
         """The Deployments and Rollouts of its namespace."""
-        namespace, own = canary.workload_namespace, {canary.workload, canary.stable_workload}
+        namespace = canary.workload_namespace
+        own = {canary.workload, canary.stable_workload}
         rollouts = (other.own_workload for other in self._store.canaries() if other.ref.namespace == namespace)
         workloads = (*self._store.workloads(namespace).values(), *filter(None, rollouts))
         return [workload for workload in workloads if workload.name not in own]
@@ -196,7 +202,8 @@ class ConfigurationTask(Task):
 
 def _summarize(observed: Observation) -> tuple[object, ...]:
     """A change of one of these needs a read. A new weight or verdict does not."""
-    canary, stable = observed.canary, observed.stable
+    canary = observed.canary
+    stable = observed.stable
     templates = observed.workload.template_hash, stable.template_hash if stable is not None else ""
     return canary.uid, canary.release, canary.phase, observed.is_rolled_back, templates
 

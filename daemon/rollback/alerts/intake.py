@@ -56,14 +56,17 @@ class WatchdogMonitor:
 
     def record(self) -> None:
         """Called when a webhook with the firing Watchdog alert arrives."""
-        self._received_at, self._has_received = asyncio.get_running_loop().time(), True
-        self._webhook_at, self._exists = self._received_at, True
+        self._received_at = asyncio.get_running_loop().time()
+        self._has_received = True
+        self._webhook_at = self._received_at
+        self._exists = True
 
     def record_poll(self, *, is_firing: bool, is_routed: bool) -> None:
         """``is_routed``: Alertmanager should send the alert as a webhook. A poll must not hide that this fails."""
         self._exists = self._exists or is_firing
         if is_firing and not is_routed:
-            self._received_at, self._has_received = asyncio.get_running_loop().time(), True
+            self._received_at = asyncio.get_running_loop().time()
+            self._has_received = True
 
     def age(self) -> float | None:
         """Seconds since the last Watchdog alert. ``None`` if none is configured, or if polls have never found one."""
@@ -232,7 +235,8 @@ class AlertIntake:
         return self._submit(PendingAlert(alert, rule, match.ref, received_at, answer, source, match.detail, evidence))
 
     def _submit(self, pending: PendingAlert) -> AlertAnswer | PendingAlert:
-        alert, ref = pending.alert, pending.canary
+        alert = pending.alert
+        ref = pending.canary
         if pending.rule.external_label:
             self._report_other_cluster(alert, ref, pending.received_at)
         if pending.evidence.is_in_doubt and pending.rule.action is AlertAction.ROLLBACK:

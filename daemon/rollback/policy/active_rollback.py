@@ -205,15 +205,19 @@ def _observe(rollback: ActiveRollback, cluster: CanarySnapshot, record: Rollback
 
 def _add_revision(rollback: ActiveRollback, cluster: CanarySnapshot) -> ActiveRollback:
     """A rollback can begin before the workload is known. A revision that is older than the rollback is not new."""
-    canary, request = cluster.canary, rollback.request
+    canary = cluster.canary
+    request = rollback.request
     if canary is None or canary.analysis_started_at is None or canary.analysis_started_at > request.received_at:
         return rollback
     return replace(rollback, request=replace(request, revision=canary.revision))
 
 
 def _add_results(rollback: ActiveRollback, executed: Executed) -> ActiveRollback:
-    snapshot, request, corrections = executed.snapshot, rollback.request, rollback.corrections
-    writes, abort = rollback.writes, rollback.abort
+    snapshot = executed.snapshot
+    request = rollback.request
+    corrections = rollback.corrections
+    writes = rollback.writes
+    abort = rollback.abort
     is_by_replicas = snapshot.is_by_replicas
     # A fix brings its own weight, which waits for its pods. Nobody has undone the rollback.
     is_fix = snapshot.canary is not None and rollback.request.revision not in {"", snapshot.canary.revision}
@@ -263,7 +267,8 @@ def _add_scaling(writes: WriteFacts, result: StepResult) -> WriteFacts:
 def _add_failed_write(
     writes: WriteFacts, error: errors.ExternalError, sent_at: datetime.datetime, now: datetime.datetime
 ) -> WriteFacts:
-    since, refused = writes.failing_since or sent_at, writes.refused
+    since = writes.failing_since or sent_at
+    refused = writes.refused
     if isinstance(error, errors.AdmissionFailed):
         refused = str(error)
     elif now - since >= _WRITE_PATIENCE and not refused:

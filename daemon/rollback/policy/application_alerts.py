@@ -18,7 +18,8 @@ from daemon.traffic.controllers.kinds import controller_of
 
 def check_had_requests(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:
     """An alert about the whole application must have begun after the first request of the revision."""
-    canary, request = snapshot.canary, snapshot.request
+    canary = snapshot.canary
+    request = snapshot.request
     if canary is None or not evidence.is_about_application or canary.phase is CanaryPhase.FAILED:
         return None
     if request is not None and request.revision == canary.revision:

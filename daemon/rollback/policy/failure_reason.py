@@ -55,7 +55,8 @@ def describe(failure: ControllerFailure, canary: Canary, record: CanaryRevision)
 
 
 def _describe_cause(failure: ControllerFailure, canary: Canary, record: CanaryRevision) -> list[str]:
-    controller, start = canary.controller, record.pod_start
+    controller = canary.controller
+    start = record.pod_start
     check = f"the check {failure.check} of {controller}" if failure.check else f"a check of {controller}"
     quote = f": {failure.quote}" if failure.quote else ""
     gave_up = f"{controller} ended the release at its progress deadline"

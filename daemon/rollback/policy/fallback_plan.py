@@ -25,10 +25,12 @@ MAX_SCALABLE_PERCENT = 50.0
 
 def plan_fallback(snapshot: CanarySnapshot, fallback: Fallback) -> RedirectService | ScaleCanaryToZero | None:
     """The step to execute now. Both steps are idempotent and repeat for as long as the write is rejected."""
-    canary, workload = snapshot.canary, snapshot.workload
+    canary = snapshot.canary
+    workload = snapshot.workload
     if fallback is Fallback.NONE or not snapshot.writes.refused or canary is None or snapshot.routes_at_zero:
         return None
-    canary_service, stable_service = canary.canary_service, canary.stable_service
+    canary_service = canary.canary_service
+    stable_service = canary.stable_service
     has_both = canary_service and stable_service and canary_service != stable_service
     if _has_own_service(canary) and has_both and not snapshot.writes.redirect_refused:
         return RedirectService(canary.ref, canary.workload_namespace, canary_service, stable_service)

@@ -32,7 +32,8 @@ def recover(canary: Canary, record: Rollback, now: datetime.datetime) -> AlertPa
 
 def find_after_failure(snapshot: CanarySnapshot, alert: Alert) -> AlertPause | None:
     """The pause of a critical alert that arrives when the controller has failed the revision already."""
-    canary, failed_at = snapshot.canary, snapshot.traffic.ended_at
+    canary = snapshot.canary
+    failed_at = snapshot.traffic.ended_at
     if canary is None or canary.phase is not CanaryPhase.FAILED or failed_at is None:
         return None
     if snapshot.dry_run or alert.is_drill or versions.names_version(alert):

@@ -50,7 +50,8 @@ def check_has_served(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
 
     That is so while the revision has no pod, and while the requests of the release before it can raise an alert.
     """
-    canary, traffic = snapshot.canary, snapshot.traffic
+    canary = snapshot.canary
+    traffic = snapshot.traffic
     if canary is None or not canary.is_under_analysis or _names_revision(canary, alert):
         return None
     if traffic.has_had_weight or canary.status_weight or not snapshot.receives_no_traffic:
@@ -77,14 +78,16 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
     That alert is about the fix only if it names a version or the revision, or if it began after the first request of
     the fix and after the window that its rule states.
     """
-    canary, since = snapshot.canary, snapshot.traffic.started_at
+    canary = snapshot.canary
+    since = snapshot.traffic.started_at
     if canary is None or canary.phase is CanaryPhase.FAILED or _names_revision(canary, alert):
         return None
     is_known = any((one.fingerprint, one.starts_at) == alert.key for one in canary.alert_pauses)
     is_waiting = canary.is_under_analysis and snapshot.receives_no_traffic
     window = datetime.timedelta(seconds=_drain_time.read_stated(alert))
     if alert.began_at < since if since is not None else is_waiting or is_known:
-        window, why = max(window, LATE_ALERT), f"and before revision {canary.revision} had any request"
+        window = max(window, LATE_ALERT)
+        why = f"and before revision {canary.revision} had any request"
     else:
         why = "whose errors were still in the window of the rule"
     if snapshot.request is not None and snapshot.request.revision == canary.revision:
@@ -102,7 +105,8 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
 
 def check_doubt(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:
     """An alert that names no canary can be another team's, or about a canary whose errors are still in its window."""
-    canary, other = snapshot.canary, evidence.other_rollback
+    canary = snapshot.canary
+    other = evidence.other_rollback
     if canary is None or (snapshot.request and snapshot.request.revision == canary.revision):
         return None
     if evidence.other_owner:
@@ -127,7 +131,8 @@ def is_answered_by_strike(snapshot: CanarySnapshot, alert: Alert) -> bool:
 
     They must not count twice. The alert holds the release meanwhile, and the detection judges the second chance.
     """
-    canary, drained_at = snapshot.canary, find_end_of_strike_errors(snapshot, alert)
+    canary = snapshot.canary
+    drained_at = find_end_of_strike_errors(snapshot, alert)
     if canary is None or drained_at is None:
         return False
     if not (canary.is_under_analysis and can_hold(canary)) or canary.is_by_replicas:
@@ -183,7 +188,8 @@ def find_due_time(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime |
 
 def has_outlasted_earlier_pods(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> bool:
     """Whether an alert about the canary pods still fires, although its window has only requests of this revision."""
-    canary, since = snapshot.canary, snapshot.traffic.started_at
+    canary = snapshot.canary
+    since = snapshot.traffic.started_at
     if canary is None or since is None or not evidence.is_current or not _concerns_canary_pods(snapshot, evidence):
         return False
     if alert.suppression == SILENCED:

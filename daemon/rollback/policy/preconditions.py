@@ -74,7 +74,9 @@ def check_alert_version(snapshot: CanarySnapshot, alert: Alert, labels: LabelNam
     """An alert must not name the version of the stable pods, or that of an earlier revision."""
     if snapshot.canary is None or snapshot.workload is None or not versions.names_version(alert):
         return None
-    stable, others, is_baking = snapshot.stable_workload, None, snapshot.promotion.bake_ends_at is not None
+    stable = snapshot.stable_workload
+    others = None
+    is_baking = snapshot.promotion.bake_ends_at is not None
     if stable is not None and (stable.labels or stable.images) and not is_baking:
         others = versions.workload_versions(stable, labels) | snapshot.earlier_versions
     other = versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels, others)
@@ -199,7 +201,8 @@ def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:
     That replica can also have stopped before it stored anything. A version that has had no traffic does not count: it
     can be the fix, and the request a late one for the version before it (invariant 15).
     """
-    request, ended_at = snapshot.request, snapshot.traffic.ended_at
+    request = snapshot.request
+    ended_at = snapshot.traffic.ended_at
     if request is None or request.dry_run:
         return False
     return snapshot.traffic.is_unrecorded if ended_at is None else request.received_at <= ended_at
@@ -207,7 +210,8 @@ def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:
 
 def check_no_revert(snapshot: CanarySnapshot) -> Decision | None:
     """No revert may be in progress: a rollback would stop the restored version and leave the failed one in place."""
-    canary, workload = snapshot.canary, snapshot.workload
+    canary = snapshot.canary
+    workload = snapshot.workload
     if canary is None or workload is None or workload.revert is None or not revisions.is_under_way(canary, workload):
         return None
     return Decision(
@@ -244,7 +248,8 @@ def check_no_promotion(snapshot: CanarySnapshot) -> Decision | None:
 
 def check_stable_ready(snapshot: CanarySnapshot) -> Decision | None:
     """The stable version must have ready pods before it gets all requests (invariant 9)."""
-    canary, stable = snapshot.canary, snapshot.stable_workload
+    canary = snapshot.canary
+    stable = snapshot.stable_workload
     if canary is None or stable is None or stable.can_serve or snapshot.receives_no_traffic:
         return None
     if canary.revision == canary.promoted_revision and canary.phase in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED}:
@@ -272,7 +277,8 @@ def _advise_revert(snapshot: CanarySnapshot) -> str:
 
 def can_restore_routes(snapshot: CanarySnapshot) -> bool:
     """Whether opt-in rules that lead to the canary again would find pods (invariant 9)."""
-    canary, workload = snapshot.canary, snapshot.workload
+    canary = snapshot.canary
+    workload = snapshot.workload
     if canary is not None and canary.is_given_up:
         return False
     return workload is None or not workload.has_status or workload.can_serve
@@ -300,7 +306,8 @@ def check_not_promoted(snapshot: CanarySnapshot) -> Decision | None:
 
 def check_not_rolling_back(snapshot: CanarySnapshot) -> Decision | None:
     """No other rollback of this revision may be active."""
-    request, canary = snapshot.request, snapshot.canary
+    request = snapshot.request
+    canary = snapshot.canary
     if request is None or canary is None or request.dry_run:
         return None
     if request.revision != canary.revision and not succession.awaits_pods(snapshot):
@@ -313,7 +320,8 @@ def check_not_rolling_back(snapshot: CanarySnapshot) -> Decision | None:
 
 def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:
     """The canary must exist and have the revision of the rollback."""
-    request, canary = snapshot.request, snapshot.canary
+    request = snapshot.request
+    canary = snapshot.canary
     if canary is None:
         name = str(request.canary) if request else ""
         kind = snapshot.record.canary_kind.kind if snapshot.record is not None else "canary"

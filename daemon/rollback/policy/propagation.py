@@ -15,7 +15,10 @@ def find_delay(snapshot: CanarySnapshot, window: float, *, is_urgent: bool) -> f
     It is 0 unless a closed gate keeps Flagger at 0% in this time. Otherwise Flagger could raise the weight or promote.
     ``is_urgent``: the pods can be causing an outage.
     """
-    canary, request, zero, now = snapshot.canary, snapshot.request, snapshot.zero, snapshot.now
+    canary = snapshot.canary
+    request = snapshot.request
+    zero = snapshot.zero
+    now = snapshot.now
     if canary is None or request is None or zero.since is None or zero.proof or window < _MIN_WINDOW_SECONDS:
         return 0.0
     is_gated = WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types and bool(canary.weight_steps)

@@ -114,7 +114,8 @@ def _identify_exactly(
     canary: Canary, workload: Workload, stable: Workload | None, revisions: Sequence[CanaryRevision]
 ) -> JudgedVersion | None:
     """The version under analysis. None if it can be that of stable, or can have a fix that Pullback does not see."""
-    judged, current = overrules.identify(canary, workload), find_current(revisions, canary)
+    judged = overrules.identify(canary, workload)
+    current = find_current(revisions, canary)
     if judged is None or current is None or not current.identity.has_images_of(judged.version):
         return None
     has_new_images = stable is not None and not stable.has_images_of(current)

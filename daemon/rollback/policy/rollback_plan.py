@@ -27,12 +27,15 @@ from daemon.rollback.policy.rollback_progress import build_status_patch, build_s
 from daemon.rollback.policy.rollback_records import build_record
 from daemon.traffic.controllers.kinds import controller_of
 
-_MIN_ABORT_PAUSE, _MAX_ABORT_PAUSE = 0.25, 30.0
+_MIN_ABORT_PAUSE = 0.25
+_MAX_ABORT_PAUSE = 30.0
 
 
 def plan_rollback(snapshot: CanarySnapshot, decision: Decision, fallback: Fallback = Fallback.NONE) -> Plan:
     """The missing steps of a rollback that is active or about to start."""
-    request, canary, record = snapshot.request, snapshot.canary, snapshot.record
+    request = snapshot.request
+    canary = snapshot.canary
+    record = snapshot.record
     if request is None:
         return Plan()
     steps: list[Step] = []
@@ -86,7 +89,8 @@ def zero_delay(snapshot: CanarySnapshot) -> float | None:
 
 def _abort_delay(snapshot: CanarySnapshot, canary: Canary) -> float | None:
     """Seconds until an abort without effect is repeated, because a controller can miss it. The pauses double."""
-    request, has_failed = snapshot.request, controller_of(canary).has_failed(canary)
+    request = snapshot.request
+    has_failed = controller_of(canary).has_failed(canary)
     if request is None or not canary.abort_requested or (has_failed and snapshot.receives_no_traffic):
         return None
     if _has_next_template(snapshot):
@@ -98,7 +102,8 @@ def _abort_delay(snapshot: CanarySnapshot, canary: Canary) -> float | None:
 
 def _has_next_template(snapshot: CanarySnapshot) -> bool:
     """Whether a fix is deployed that the controller's status does not name yet. Another abort would stop the fix."""
-    aborted, workload = snapshot.abort.template, snapshot.workload
+    aborted = snapshot.abort.template
+    workload = snapshot.workload
     is_changed = bool(aborted) and workload is not None and workload.template_hash != aborted
     return is_changed and all(route.at_zero for route in snapshot.routes)
 

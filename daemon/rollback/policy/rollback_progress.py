@@ -69,7 +69,8 @@ def build_status_patch(
     if is_zero_required(request, decision) or decision.reason is Reason.FAILURE_ACCEPTED:
         _add_zero(progress, snapshot, request, record, decision)
     if decision.reason is Reason.ROLLBACK_ACTIVE and calm_delay(snapshot) == 0:
-        progress.phase, progress.message = RollbackPhase.PROVED, "the canary stays at 0% again"
+        progress.phase = RollbackPhase.PROVED
+        progress.message = "the canary stays at 0% again"
     if decision.reason is Reason.RELEASED and snapshot.restore_patches and not snapshot.writes.refused:
         progress.add_condition(ConditionType.RESTORE_PENDING, decision.reason, "the canary has no ready pods")
     if decision.verdict is Verdict.IGNORE:
@@ -113,7 +114,8 @@ def _add_zero(
 def _build_patch(
     snapshot: CanarySnapshot, request: RollbackRequest, record: Rollback, progress: _Progress
 ) -> StatusPatch:
-    timeline, conditions = progress.timeline, tuple(progress.conditions.values())
+    timeline = progress.timeline
+    conditions = tuple(progress.conditions.values())
     is_first = record.timeline.started_at is None
     if is_first:
         timeline = dataclasses.replace(timeline, started_at=request.received_at, decided_at=request.decided_at)
@@ -123,7 +125,8 @@ def _build_patch(
     originals = record.originals if is_complete else merge_originals(record.originals, request.originals, recorded)
     seconds = (timeline.zeroed_at - request.received_at).total_seconds() if timeline.zeroed_at else None
     # In the phase Failed, Flagger's status already names the ConfigMaps and Secrets of the next release.
-    checksum, canary = record.checksum or request.checksum or snapshot.checksum, snapshot.canary
+    checksum = record.checksum or request.checksum or snapshot.checksum
+    canary = snapshot.canary
     digests = canary.config_digests if is_first and canary is not None and canary.checksum == checksum else ""
     return StatusPatch(
         phase=progress.phase if progress.phase is not record.phase else None,
@@ -185,7 +188,8 @@ def drift_update_delay(snapshot: CanarySnapshot) -> float | None:
 
 def calm_delay(snapshot: CanarySnapshot) -> float | None:
     """Seconds until a rollback that has escalated after its proof counts as proved again. ``None`` for all others."""
-    record, since = snapshot.record, snapshot.zero.since
+    record = snapshot.record
+    since = snapshot.zero.since
     if record is None or since is None or record.phase is not RollbackPhase.ESCALATED or not record.timeline.proved_at:
         return None
     return max(0.0, correction_rate.CALM_SECONDS - (snapshot.now - since).total_seconds())

@@ -144,7 +144,8 @@ def plan_weight_request(snapshot: CanarySnapshot) -> tuple[RequestWeight, ...]:
 def _find_undone(snapshot: CanarySnapshot) -> tuple[RouteStatus, ...]:
     """The routes before the last correction, if the pod template was written by then. An earlier weight was for the
     revision that is rolled back."""
-    undone_at, changed_at = snapshot.drift.last_at, snapshot.workload and snapshot.workload.template_changed_at
+    undone_at = snapshot.drift.last_at
+    changed_at = snapshot.workload and snapshot.workload.template_changed_at
     is_same = undone_at and changed_at and changed_at <= undone_at and snapshot.now - undone_at < _SAME_DEPLOYMENT
     return snapshot.drift.undone if is_same else ()
 
@@ -218,7 +219,8 @@ def _find_unchanged(canary: Canary, records: Iterable[Rollback]) -> Rollback | N
     Machines rotate Secrets. So another Secret is a fix only if the failed release had changed nothing else.
     """
     real = (one for one in records if one.revision == canary.revision and not one.is_rehearsal)
-    last, started_at = max(real, key=lambda one: one.started_at, default=None), canary.analysis_started_at
+    last = max(real, key=lambda one: one.started_at, default=None)
+    started_at = canary.analysis_started_at
     if last is None or last.released_by or not last.config_digests:
         return None
     if last.is_finished and last.timeline.zeroed_at is None:

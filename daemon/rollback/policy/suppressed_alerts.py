@@ -15,7 +15,8 @@ def soften(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, decision: D
         return decision
     if decision.verdict is Verdict.PAUSE and alert.suppression == INHIBITED:
         return decision  # no person has judged this alert, and the one that inhibits it can be a neighbor's
-    canary, detail = snapshot.canary, f"{alert.name} fires, but is {alert.suppression}"
+    canary = snapshot.canary
+    detail = f"{alert.name} fires, but is {alert.suppression}"
     has_weight_to_hold = canary is not None and canary.is_under_analysis and not canary.is_by_replicas
     if rule.action is not AlertAction.ROLLBACK or snapshot.dry_run or not has_weight_to_hold:
         return Decision(Verdict.IGNORE, Reason.ALERT_SUPPRESSED, detail)

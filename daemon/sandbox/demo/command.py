@@ -39,7 +39,9 @@ REQUEST_GRACE_SECONDS = 0.25
 """The time for requests that Envoy received before the routes changed."""
 OBSERVATION_SECONDS = 4.0
 """The time in which the canary must not receive requests."""
-DONE, FAILED, INTERRUPTED = 0, 1, 130
+DONE = 0
+FAILED = 1
+INTERRUPTED = 130
 PROBLEMS = (StartFailedError, TimeoutError, aiohttp.ClientError, OSError)
 
 
@@ -120,7 +122,8 @@ async def _demo(console: Console, result: DemoResult, *, keep: bool, alerting: b
 @contextlib.contextmanager
 def _handle_signals() -> Iterator[None]:
     """Cancel the demo after the first signal, and ignore further signals."""
-    main_task, loop = asyncio.current_task(), asyncio.get_running_loop()
+    main_task = asyncio.current_task()
+    loop = asyncio.get_running_loop()
     assert main_task is not None  # noqa: S101 - for mypy
     interrupted = False
 
@@ -199,7 +202,9 @@ async def _rollback(stack: Stack, result: DemoResult, error_share: float) -> Non
 
 def _check_result(stack: Stack, result: DemoResult) -> None:
     """Check the counters of Envoy, the responses that the clients received, and the Rollback object."""
-    before, after, zero = result.at_zero, result.at_end, stack.mesh.find_state_without(CANARY)
+    before = result.at_zero
+    after = result.at_end
+    zero = stack.mesh.find_state_without(CANARY)
     if before is None or after is None or zero is None:
         return  # the problems already contain the timeout
     if after.canary != before.canary:
@@ -224,7 +229,8 @@ def _print_summary(console: Console, stack: Stack, result: DemoResult) -> None:
         console.print(line, markup=False)
     tally = stack.load.tally
     console.print(f"\n{tally.failed} of {tally.total} requests failed.")
-    before, after = result.at_zero, result.at_end
+    before = result.at_zero
+    after = result.at_end
     if before is not None and after is not None:
         console.print(
             f"Requests before and after weight 0: canary {before.canary} and {after.canary - before.canary}, "

@@ -150,7 +150,9 @@ class Load:
             task.add_done_callback(running_requests.discard)
 
     async def _send(self, session: aiohttp.ClientSession) -> None:
-        sent_at, version, status = time.time(), NO_VERSION, NO_STATUS
+        sent_at = time.time()
+        version = NO_VERSION
+        status = NO_STATUS
         try:
             async with session.get(self.url) as response:
                 version = response.headers.get(VERSION_HEADER, NO_VERSION)

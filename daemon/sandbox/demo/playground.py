@@ -50,7 +50,8 @@ class Playground:
             self._report(HELP)
 
     def _release(self, error_share: float) -> None:
-        api, version = self._stack.api, f"v{len(self._errors) + 1}"
+        api = self._stack.api
+        version = f"v{len(self._errors) + 1}"
         if not (api.read("canaries", NAME, NAMESPACE) and api.read("deployments", NAME, NAMESPACE)):
             self._report("the Canary or its Deployment is deleted; start the demo again")
             return
@@ -61,11 +62,13 @@ class Playground:
         self._report(f"{version} is deployed; {error_share:.0%} of its requests fail")
 
     async def follow_cluster(self) -> None:
-        stack, reported = self._stack, None
+        stack = self._stack
+        reported = None
         while True:
             await self._update_pod(STABLE, stack.stable_port)
             await self._update_pod(NAME, stack.canary_port)
-            version, state = self._running[NAME], (stack.phase(), stack.weight())
+            version = self._running[NAME]
+            state = (stack.phase(), stack.weight())
             is_failing = version != shop.NEW and state[1] > 0 and stack.load.tally.first_error_at(version)
             if stack.prometheus is None and is_failing and state == reported:
                 await stack.post_alert(version)  # again and again, as Alertmanager does
@@ -100,7 +103,8 @@ class Playground:
 
 async def _read_lines() -> AsyncIterator[str]:
     """The lines of a terminal or pipe. A background job reads none, because the terminal would stop it."""
-    loop, is_ready = asyncio.get_running_loop(), asyncio.Event()
+    loop = asyncio.get_running_loop()
+    is_ready = asyncio.Event()
     with contextlib.suppress(OSError):  # the event loop cannot wait for /dev/null or a file
         while not os.isatty(0) or os.tcgetpgrp(0) == os.getpgrp():
             is_ready.clear()

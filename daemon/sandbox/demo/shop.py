@@ -8,9 +8,11 @@ from daemon.server.authentication import webhook_password
 
 NAMESPACE = "shop"
 NAME = "podinfo"
-STABLE, CANARY = f"{NAME}-primary", f"{NAME}-canary"
+STABLE = f"{NAME}-primary"
+CANARY = f"{NAME}-canary"
 """The names of the two Services of Flagger, and of the two clusters of Envoy."""
-OLD, NEW = "v1", "v2"
+OLD = "v1"
+NEW = "v2"
 WEIGHT = 10
 """The canary weight in percent when the errors begin."""
 WORKLOADS = (
@@ -43,7 +45,8 @@ def deployment(version: str) -> Json:
 
 def pod(workload: Json, port: int, number: int = 0) -> Json:
     """One pod of a Deployment. Its metrics are on this port of this machine."""
-    name, labels = workload["metadata"]["name"], workload["spec"]["template"]["metadata"]["labels"]
+    name = workload["metadata"]["name"]
+    labels = workload["spec"]["template"]["metadata"]["labels"]
     return {
         "apiVersion": "v1",
         "kind": "Pod",

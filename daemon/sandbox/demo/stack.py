@@ -48,7 +48,8 @@ WINDOW_SCRAPES = 4
 """The window of CanaryHighErrorRate, in scrapes."""
 MIN_ERRORS = 9
 """Expected errors in that window. To confirm 5% errors, the rules need about 22 in three such windows."""
-DEFAULT_REQUESTS_PER_SECOND, MAX_REQUESTS_PER_SECOND = 150.0, 300.0
+DEFAULT_REQUESTS_PER_SECOND = 150.0
+MAX_REQUESTS_PER_SECOND = 300.0
 MIN_ERROR_SHARE = 0.015
 """The alert rules do not fire below this error share."""
 MAX_LOAD_SECONDS = 7 * 24 * 3600.0
@@ -149,7 +150,8 @@ class Stack:
 
     async def end_daemon(self, *, kill: bool = False) -> int:
         """Stop the daemon with SIGTERM, or with SIGKILL if `kill` is set. Return its exit status."""
-        stopped, self.daemon = self.daemon, None
+        stopped = self.daemon
+        self.daemon = None
         if stopped is None:
             raise RuntimeError("the daemon is not running")
         self.children.forget(stopped)
@@ -223,7 +225,8 @@ async def _start_network(
     for child, port in apps:
         await wait_until_ready(child, f"http://127.0.0.1:{port}/", session)
     mesh = await exits.enter_async_context(Mesh(api.url, envoy, session, NAMESPACE))
-    token, token_file = secrets.token_hex(16), folder / "token"
+    token = secrets.token_hex(16)
+    token_file = folder / "token"
     token_file.write_text(token + "\n", "utf-8")
     token_file.chmod(0o600)
     return Stack(

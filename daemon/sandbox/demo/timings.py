@@ -21,11 +21,18 @@ from daemon.sandbox.demo.stack import Stack
 BAR_WIDTH = 40
 REDRAW_SECONDS = 0.1
 UNKNOWN = "..."
-ONSET, FIRING, RECEIVED, DECIDED = "first error", "alert firing", "webhook received", "decided"
+ONSET = "first error"
+FIRING = "alert firing"
+RECEIVED = "webhook received"
+DECIDED = "decided"
 FOUND = "canary found worse"
 """By the detection of Pullback, before an alert."""
-ZEROED, ACTIVE, LAST = "weight 0 written", "routes active", "last canary response"
-PROVED, ACCEPTED, COMPLETED = "proved", "phase Failed", "completed"
+ZEROED = "weight 0 written"
+ACTIVE = "routes active"
+LAST = "last canary response"
+PROVED = "proved"
+ACCEPTED = "phase Failed"
+COMPLETED = "completed"
 INTERVALS = (
     ("detect", ONSET, FIRING),
     ("detect", ONSET, FOUND),
@@ -161,7 +168,8 @@ def build_bar_chart(found: Sequence[Step], bar: str) -> list[str]:
     at = {step.name: step.at for step in found}
     durations = []
     for name, first, last in INTERVALS:
-        since, until = at.get(first), at.get(last)
+        since = at.get(first)
+        until = at.get(last)
         if since is not None and until is not None:
             # Envoy and Flagger can react before Pullback has received the response of the Kubernetes API.
             durations.append((name, f"{first} -> {last}", since, max(until - since, 0.0)))

@@ -145,7 +145,8 @@ class Flagger:
         """Stop immediately, also during a tick. ``start`` can be called again."""
         if self._running is None:
             return
-        running, self._running = self._running, None
+        running = self._running
+        self._running = None
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
         self._timers.clear()

@@ -54,11 +54,13 @@ class Deployments:
 
     async def read_configs(self, canary: Canary, template: Json) -> dict[str, str]:
         """Return the hashes of the ConfigMaps and Secrets in ``envFrom`` and in volumes, as in ``trackedConfigs``."""
-        spec, configs = template["spec"], {}
+        spec = template["spec"]
+        configs = {}
         sources = [one for container in spec["containers"] for one in container.get("envFrom") or ()]
         for source in (*sources, *(spec.get("volumes") or ())):
             for field in source.keys() & _CONFIG_KINDS.keys():
-                kind, name = _CONFIG_KINDS[field], source[field].get("name") or source[field]["secretName"]
+                kind = _CONFIG_KINDS[field]
+                name = source[field].get("name") or source[field]["secretName"]
                 found = await self._api.find(object_path("", "v1", canary.namespace, f"{kind}s", name))
                 if found is not None:
                     configs[f"{kind}/{name}"] = digest_data(found.get("data"))

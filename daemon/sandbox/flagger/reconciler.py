@@ -51,7 +51,8 @@ class CanaryTick:
             await self._context.send_warning(self._canary, str(halted))
 
     async def _analyse(self, weights: Weights) -> None:
-        context, canary = self._context, self._canary
+        context = self._context
+        canary = self._canary
         if canary.phase not in ACTIVE_PHASES or canary.phase == WAITING:
             await self._start()
             return
@@ -75,7 +76,8 @@ class CanaryTick:
 
     async def _bootstrap(self) -> bool:
         """Create missing objects, and initialize a new canary."""
-        canary, context = self._canary, self._context
+        canary = self._canary
+        context = self._context
         services = {canary.canary_host: "", canary.primary_host: "-primary"}
         await context.deployments.ensure_services(canary, services)
         new = canary.phase in UNINITIALIZED_PHASES
@@ -108,7 +110,8 @@ class CanaryTick:
         In the phase Failed, Flagger records the deployed template before it starts the analysis. If that tick ends
         early, for example because the primary is not ready, Flagger does not analyse this template any more.
         """
-        canary, context = self._canary, self._context
+        canary = self._canary
+        context = self._context
         if canary.phase in ACTIVE_PHASES:
             return True
         template = await context.deployments.template(canary)
@@ -165,7 +168,8 @@ class CanaryTick:
 
     async def _restart_analysis(self) -> bool:
         """Restart the analysis after a new template. This does not scale up a canary with 0 replicas."""
-        canary, context = self._canary, self._context
+        canary = self._canary
+        context = self._context
         if canary.phase not in (PROGRESSING, WAITING_PROMOTION):
             return False
         template = await context.deployments.template(canary)
@@ -188,7 +192,8 @@ class CanaryTick:
 
     async def _run_rollback_webhooks(self) -> bool:
         """Call the rollback webhooks in order. The first success starts a rollback."""
-        canary, context = self._canary, self._context
+        canary = self._canary
+        context = self._context
         if canary.phase not in (PROGRESSING, WAITING_PROMOTION):
             return False
         for hook in canary.webhooks_of_type("rollback"):

@@ -30,11 +30,14 @@ class AdminEndpoints:
             body = json.loads(raw or b"{}")
             status, answer = self._execute(request, body)
         except (TypeError, ValueError, AttributeError) as error:
-            status, answer = 400, {"error": str(error)}
+            status = 400
+            answer = {"error": str(error)}
         return web.Response(status=status, body=encode(answer), content_type="application/json")
 
     def _execute(self, request: web.BaseRequest, body: dict[str, Any]) -> tuple[int, Any]:
-        faults, log, storage = self._faults, self._requests, self._storage
+        faults = self._faults
+        log = self._requests
+        storage = self._storage
         match request.method, request.path.removeprefix(ADMIN_PREFIX).rstrip("/"):
             case "POST", "faults":
                 return 201, asdict(faults.add(Fault(**body)))

@@ -51,7 +51,8 @@ def read_body(target: Target, body: Any, *, patching: bool = False) -> JsonObjec
     """Check apiVersion and kind against the endpoint, and return the object without them."""
     if not isinstance(body, dict):
         raise bad_request("the object provided is unrecognized (must be of type object)")
-    kind, api_version = body.pop("kind", None), body.pop("apiVersion", None)
+    kind = body.pop("kind", None)
+    api_version = body.pop("apiVersion", None)
     resource = target.resource
     if resource.custom and not kind:
         raise bad_request("Object 'Kind' is missing")
@@ -220,10 +221,12 @@ def _job(value: JsonObject) -> None:
 
 def _job_selector(value: JsonObject) -> None:
     """Set selector and template labels, so that a Job selects only its own pods."""
-    metadata, spec = value["metadata"], value.setdefault("spec", {})
+    metadata = value["metadata"]
+    spec = value.setdefault("spec", {})
     if spec.get("manualSelector"):
         return
-    uid, name = metadata["uid"], metadata["name"]
+    uid = metadata["uid"]
+    name = metadata["name"]
     template = spec.setdefault("template", {}).setdefault("metadata", {}).setdefault("labels", {})
     template |= {"controller-uid": uid, "job-name": name}
     template |= {"batch.kubernetes.io/controller-uid": uid, "batch.kubernetes.io/job-name": name}

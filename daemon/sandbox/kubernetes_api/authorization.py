@@ -94,7 +94,8 @@ class Authorizer:
                 subject = next((one for one in binding.get("subjects") or () if is_subject(one, user, within)), None)
                 if subject is None:
                     continue
-                kind, role = binding["roleRef"]["kind"], binding["roleRef"]["name"]
+                kind = binding["roleRef"]["kind"]
+                role = binding["roleRef"]["name"]
                 at = f"{name}/{within}" if within else name
                 yield f'{resource.kind} "{at}" of {kind} "{role}" to {_describe_subject(subject, within)}', kind, role
 

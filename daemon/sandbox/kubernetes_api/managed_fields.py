@@ -93,7 +93,8 @@ def update_managed_fields(
     ``entries`` are the entries before this write. The default is the entries of ``old``.
     """
     entries = managed_entries(old or {}) if entries is None else entries
-    before, after = owned_part(old or {}), owned_part(new)
+    before = owned_part(old or {})
+    after = owned_part(new)
     changed = set(_changes(before, after, ()))
     removed = set(_removals(before, after, ()))
     if not changed and not removed:

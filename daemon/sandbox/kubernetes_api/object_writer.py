@@ -227,7 +227,8 @@ class ObjectWriter:
         return self._store(target, value)
 
     def _store(self, target: Target, value: JsonObject) -> StoredObject:
-        resource, metadata = target.resource, value["metadata"]
+        resource = target.resource
+        metadata = value["metadata"]
         stored = self._storage.put(resource.key, target.key, value)
         if resource.key == DEFINITIONS.key:
             definitions.serve(self._catalog, stored.value)
@@ -236,7 +237,8 @@ class ObjectWriter:
         return stored
 
     def _check_identity(self, target: Target, old: StoredObject, metadata: JsonObject) -> None:
-        resource, current = target.resource, old.value["metadata"]
+        resource = target.resource
+        current = old.value["metadata"]
         if metadata.setdefault("name", target.name) != target.name:
             name = metadata["name"]
             raise bad_request(f"the name of the object ({name}) does not match the name on the URL ({target.name})")
@@ -259,7 +261,8 @@ class ObjectWriter:
     ) -> tuple[StoredObject, bool]:
         """Delete the object. Return its last state, and False if a finalizer keeps it."""
         old = self.find(target)
-        resource, metadata = target.resource, old.value["metadata"]
+        resource = target.resource
+        metadata = old.value["metadata"]
         for field, value in (delete_options.get("preconditions") or {}).items():
             if value is not None and metadata.get(field) != value:
                 message = f"Precondition failed: {field}: {value}, in object meta: {metadata.get(field)}"
@@ -302,7 +305,8 @@ class ObjectWriter:
         """Delete the dependents that have no other owner, and remove the reference from the others."""
         options = WriteOptions("kube-controller-manager")
         for kind, key in self._storage.dependents(uid):
-            resource, stored = self._catalog.get(kind), self._storage.get(kind, key)
+            resource = self._catalog.get(kind)
+            stored = self._storage.get(kind, key)
             if resource is None or stored is None:
                 continue
             target = Target(resource, resource.versions[0], "delete", *key)

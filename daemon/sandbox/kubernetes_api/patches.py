@@ -28,7 +28,8 @@ def json_patch(document: JsonObject, operations: Any) -> JsonObject:
         raise bad_request("json: cannot unmarshal object into Go value of type jsonpatch.Patch")
     holder: JsonObject = {"": document}
     for operation in operations:
-        op, path = operation.get("op"), operation.get("path")
+        op = operation.get("op")
+        path = operation.get("path")
         apply = OPERATIONS.get(op) if isinstance(op, str) else None
         if apply is None:
             raise unprocessable_patch(f"Unexpected kind: {op}")
@@ -123,7 +124,8 @@ def _replace(holder: JsonObject, tokens: list[str], operation: JsonObject) -> No
 
 
 def _test(holder: JsonObject, tokens: list[str], operation: JsonObject) -> None:
-    expected, path = operation.get("value"), "/".join(tokens)
+    expected = operation.get("value")
+    path = "/".join(tokens)
     parent = _parent("test", holder, tokens)
     absent = isinstance(parent, dict) and tokens[-1] not in parent
     found = None if absent else _read("test", holder, tokens)

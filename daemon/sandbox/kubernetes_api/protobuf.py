@@ -13,7 +13,13 @@ from daemon.sandbox.kubernetes_api.errors import JsonObject, bad_request, unsupp
 CONTENT_TYPE = "application/vnd.kubernetes.protobuf"
 
 _MAGIC = b"k8s\x00"
-_TEXT, _FLAG, _NUMBER, _TEXTS, _TEXT_MAP, _BYTES_MAP, _SERVERS = "text", "flag", "number", "texts", "map", "bytes", "-"
+_TEXT = "text"
+_FLAG = "flag"
+_NUMBER = "number"
+_TEXTS = "texts"
+_TEXT_MAP = "map"
+_BYTES_MAP = "bytes"
+_SERVERS = "-"
 # Field numbers are from generated.proto of k8s.io/api and k8s.io/apimachinery.
 _TABLES: dict[str, dict[int, tuple[str, str]]] = {
     "Unknown": {1: ("typeMeta", "TypeMeta"), 2: ("raw", "bytes of it"), 3: ("contentEncoding", _TEXT),

@@ -109,8 +109,12 @@ class RequestHandler:
         except UnknownPathError:
             return None
         resource = target.resource
-        call.verb, call.group, call.resource = target.verb, resource.group, resource.plural
-        call.namespace, call.name, call.subresource = target.namespace, target.name, target.subresource
+        call.verb = target.verb
+        call.group = resource.group
+        call.resource = resource.plural
+        call.namespace = target.namespace
+        call.name = target.name
+        call.subresource = target.subresource
         return target
 
     async def _apply_fault(self, fault: Fault) -> None:

@@ -144,7 +144,8 @@ def age(moment: str, now: dt.datetime) -> str:
 
 
 def build_matcher(target: Target, query: Mapping[str, str]) -> Matcher | None:
-    labels, fields = query.get("labelSelector", ""), query.get("fieldSelector", "")
+    labels = query.get("labelSelector", "")
+    fields = query.get("fieldSelector", "")
     return selectors.matching(labels, fields, target.resource.plural)
 
 
@@ -173,7 +174,8 @@ def encode_page(storage: Storage, target: Target, query: Mapping[str, str], acce
         found = [s for _, s in in_collection if matcher is None or matcher(s.value)]
     limit = _limit(query)
     if limit and len(found) > limit:
-        page, rest = found[:limit], found[limit:]
+        page = found[:limit]
+        rest = found[limit:]
         metadata |= {
             "continue": _save_remaining(storage, rest, metadata["resourceVersion"]),
             "remainingItemCount": len(rest),
@@ -211,7 +213,8 @@ def _load_remaining(storage: Storage, text: str) -> tuple[list[StoredObject], st
     """Return the remaining objects and the resourceVersion of a list whose first page was read earlier."""
     try:
         payload = json.loads(base64.urlsafe_b64decode(text + "=" * (-len(text) % 4)))
-        token, revision = str(payload["start"]), str(payload["rv"])
+        token = str(payload["start"])
+        revision = str(payload["rv"])
     except (binascii.Error, ValueError, KeyError, TypeError) as error:
         raise bad_request("continue key is not valid: illegal base64 data") from error
     rest = storage.page(token)

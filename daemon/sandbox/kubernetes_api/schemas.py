@@ -34,7 +34,8 @@ def prune(schema: JsonObject, value: Any, path: str = "") -> list[str]:
         return dropped
     if not isinstance(value, dict):
         return dropped
-    properties, additional = schema.get("properties") or {}, schema.get("additionalProperties")
+    properties = schema.get("properties") or {}
+    additional = schema.get("additionalProperties")
     for key in list(value):
         at = _join(path, key)
         if not path and key in ROOT_FIELDS:
@@ -57,7 +58,8 @@ def fill_defaults(schema: JsonObject, value: Any) -> None:
         return
     if not isinstance(value, dict):
         return
-    properties, additional = schema.get("properties") or {}, schema.get("additionalProperties")
+    properties = schema.get("properties") or {}
+    additional = schema.get("additionalProperties")
     for key in [k for k, v in value.items() if v is None]:
         property_schema = properties.get(key, additional)
         if isinstance(property_schema, dict) and not property_schema.get("nullable"):
@@ -95,7 +97,8 @@ def validation_errors(schema: JsonObject, value: Any, path: str = "") -> Iterato
 def _type_error(schema: JsonObject, value: Any, path: str) -> JsonObject | None:
     expected = schema.get("type")
     if schema.get(INT_OR_STRING):
-        matches, expected = isinstance(value, int | str) and not isinstance(value, bool), "integer,string"
+        matches = isinstance(value, int | str) and not isinstance(value, bool)
+        expected = "integer,string"
     elif expected is None:
         return None
     elif isinstance(value, bool):
@@ -155,7 +158,8 @@ def _object_errors(schema: JsonObject, value: JsonObject, path: str) -> Iterator
     if len(value) > schema.get("maxProperties", len(value)):
         maximum = schema["maxProperties"]
         yield cause(path, "FieldValueTooMany", f"Too many: {len(value)}: must have at most {maximum} items")
-    properties, additional = schema.get("properties") or {}, schema.get("additionalProperties")
+    properties = schema.get("properties") or {}
+    additional = schema.get("additionalProperties")
     for key, item in value.items():
         property_schema = properties.get(key, additional)
         if isinstance(property_schema, dict) and not (not path and key in ROOT_FIELDS):

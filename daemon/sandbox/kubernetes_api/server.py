@@ -94,7 +94,8 @@ class KubernetesApi:
         self._handler.stopping.set()
         self.faults.clear()
         self.faults.cut_watches()
-        runner, self._runner = self._runner, None
+        runner = self._runner
+        self._runner = None
         await runner.cleanup()
 
     @property

@@ -67,7 +67,8 @@ def _select_container(pod: str, value: JsonObject, requested: str) -> str:
         if not any(requested in listed for listed in names.values()):
             raise bad_request(f"container {requested} is not valid for pod {pod}")
         return requested
-    containers, init_containers = names["containers"], names["initContainers"]
+    containers = names["containers"]
+    init_containers = names["initContainers"]
     if len(containers) == 1:
         return containers[0]
     message = f"a container name must be specified for pod {pod}"
@@ -93,7 +94,8 @@ FIELDS = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
 
 def to_scale(stored: StoredObject) -> JsonObject:
     value = stored.value
-    spec, status = value.get("spec", {}), value.get("status", {})
+    spec = value.get("spec", {})
+    status = value.get("status", {})
     labels = spec.get("selector", {}).get("matchLabels", {})
     selector = ",".join(f"{k}={v}" for k, v in sorted(labels.items()))
     replicas = spec.get("replicas", 0)

@@ -53,7 +53,8 @@ def parse_target(catalog: Catalog, method: str, path: str, *, watch: bool) -> Ta
     group, version, rest = split_path(path)
     namespace = ""
     if rest[:1] == ["namespaces"] and len(rest) > 2 and rest[2] not in {"status", "finalize"}:
-        namespace, rest = rest[1], rest[2:]
+        namespace = rest[1]
+        rest = rest[2:]
     if not 1 <= len(rest) <= 3 or "" in rest:
         raise UnknownPathError
     resource = catalog.find(group, version, rest[0])
@@ -71,7 +72,8 @@ def parse_target(catalog: Catalog, method: str, path: str, *, watch: bool) -> Ta
 
 def _verb(resource: Resource, version: str, method: str, name: str, subresource: str) -> str:
     if subresource:
-        status, scale = version in resource.status, resource.scale
+        status = version in resource.status
+        scale = resource.scale
         known = {"status": status, "scale": scale, "log": resource.logs, "eviction": resource.plural == "pods"}
         if not known.get(subresource, False):
             raise UnknownPathError

@@ -65,7 +65,8 @@ def _autoscaler_errors(value: JsonObject, old: JsonObject | None) -> Iterator[Js
     for field in ("kind", "name"):
         if not target.get(field):
             yield cause(f"spec.scaleTargetRef.{field}", "FieldValueRequired", "Required value")
-    minimum, maximum = spec.get("minReplicas"), spec.get("maxReplicas", 0)
+    minimum = spec.get("minReplicas")
+    maximum = spec.get("maxReplicas", 0)
     if minimum is not None and minimum < 1:
         message = f"Invalid value: {minimum}: must be greater than or equal to 1"
         yield cause("spec.minReplicas", "FieldValueInvalid", message)

@@ -113,13 +113,16 @@ class Watch:
         if not before and not after:
             return None
         if after:
-            event_type, stored = ("MODIFIED" if before else "ADDED"), change.stored
+            event_type = "MODIFIED" if before else "ADDED"
+            stored = change.stored
         elif change.event_type == "DELETED" or change.previous is None:
-            event_type, stored = "DELETED", change.stored
+            event_type = "DELETED"
+            stored = change.stored
         else:
             old = change.previous.copy()
             old["metadata"]["resourceVersion"] = str(change.revision)
-            event_type, stored = "DELETED", StoredObject(old, change.revision)
+            event_type = "DELETED"
+            stored = StoredObject(old, change.revision)
         return encode_event(event_type, self._encode(self.target.prefix, stored))
 
     def _bookmark(self, revision: int, *, initial_end: bool = False) -> bytes:

@@ -19,7 +19,8 @@ from daemon.sandbox.mesh.gateway_status import RouteStatusWriter
 from daemon.sandbox.mesh.informer import Informer
 from daemon.sandbox.mesh.istio_routes import TranslationError, reachable_clusters, translate
 
-VIRTUAL_SERVICE, HTTP_ROUTE = "VirtualService", "HTTPRoute"
+VIRTUAL_SERVICE = "VirtualService"
+HTTP_ROUTE = "HTTPRoute"
 PATHS = {
     VIRTUAL_SERVICE: "/apis/networking.istio.io/v1/{namespace}virtualservices",
     HTTP_ROUTE: "/apis/gateway.networking.k8s.io/v1/{namespace}httproutes",
@@ -87,7 +88,8 @@ class Mesh:
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        tasks, self._tasks = self._tasks, []
+        tasks = self._tasks
+        self._tasks = []
         for task in tasks:
             task.cancel()
         for ended in await asyncio.gather(*tasks, return_exceptions=True):
@@ -127,7 +129,8 @@ class Mesh:
             self._unapplied += versions
             if not all(informer.listed for informer in self._informers.values()):
                 return  # the hosts of the other kind would be missing
-            versions, self._unapplied = self._unapplied, []
+            versions = self._unapplied
+            self._unapplied = []
             routes = self._objects(HTTP_ROUTE)
             status = RouteStatusWriter(self.api_url, self.session)
             try:

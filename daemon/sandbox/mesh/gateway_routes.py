@@ -130,7 +130,8 @@ def _entries(route: Mapping[str, Any], order: int, known: Collection[str]) -> It
 
 
 def _translated(route: Mapping[str, Any], order: int, known: Collection[str]) -> Iterator[_RouteEntry]:
-    spec, namespace = route.get("spec", {}), route["metadata"].get("namespace", "default")
+    spec = route.get("spec", {})
+    namespace = route["metadata"].get("namespace", "default")
     attached = gateways(route)
     if len(attached) < len(spec.get("parentRefs") or []):
         raise TranslationError("a parent of another kind than Gateway is not translated")
@@ -234,7 +235,8 @@ NO_PATH = ("//", "?", "#")
 def rank(match: Mapping[str, Any]) -> Rank:
     """Return the precedence of a match. The smallest value is the first."""
     kind, value = _path_of(match)
-    headers, parameters = _headers_of(match), _parameters_of(match)
+    headers = _headers_of(match)
+    parameters = _parameters_of(match)
     return PATH_TYPES.index(kind), -len(value), not match.get("method"), -len(headers), -len(parameters)
 
 
@@ -255,7 +257,8 @@ def translate_match(match: Mapping[str, Any]) -> Json:
 
 def _path_of(match: Mapping[str, Any]) -> tuple[str, str]:
     path = match.get("path") or {}
-    kind, value = path.get("type") or "PathPrefix", path.get("value") or "/"
+    kind = path.get("type") or "PathPrefix"
+    value = path.get("value") or "/"
     if kind not in PATH_TYPES:
         raise TranslationError(f"path match of type {kind} is not translated")
     if kind != "RegularExpression" and (not value.startswith("/") or any(part in value for part in NO_PATH)):
@@ -289,7 +292,8 @@ def _first_by_name(listed: Sequence[Mapping[str, Any]], *, lower: bool = False) 
 
 
 def _value(match: Mapping[str, Any]) -> Json:
-    kind, value = match.get("type") or "Exact", match["value"]
+    kind = match.get("type") or "Exact"
+    value = match["value"]
     if kind == "Exact":
         return {"exact": value}
     if kind == "RegularExpression":

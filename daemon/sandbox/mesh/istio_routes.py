@@ -268,7 +268,8 @@ def _merge_matches(root: list[Json], delegate: list[Json]) -> list[Json] | None:
 def _merge_match(root: Json, delegate: Json) -> Json | None:
     merged = {**root, **delegate}
     for field in MERGED_BY_NAME:
-        root_value, delegate_value = root.get(field) or {}, delegate.get(field) or {}
+        root_value = root.get(field) or {}
+        delegate_value = delegate.get(field) or {}
         if any(root_value[name] != delegate_value[name] for name in root_value.keys() & delegate_value.keys()):
             return None
         if root_value or delegate_value:

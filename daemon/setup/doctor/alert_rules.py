@@ -210,7 +210,8 @@ def examine_rules(
 
 def _report_unread(rule: AlertingRule) -> Finding:
     """The parser can be older than the server, so a rule that the server has loaded is valid."""
-    where, observed = rule.locate("expr"), f"Pullback cannot read {rule.name}: {rule.problem}"
+    where = rule.locate("expr")
+    observed = f"Pullback cannot read {rule.name}: {rule.problem}"
     if rule.document.source.endswith(RULES_PATH):
         return not_checked("rules/unread-expression", where, observed, "give a real alert to `pullback explain`")
     return warn("rules/invalid-expression", where, observed, "valid PromQL", "promtool check rules FILE")
@@ -326,7 +327,8 @@ def _examine_duration(
     window = max(analysis.find_windows(expression, rules.recordings), default=0.0)
     filling = 0.0
     if condition is not None:
-        threshold, window = condition.threshold, condition.window
+        threshold = condition.threshold
+        window = condition.window
         filling = window * min(1.0, threshold / 0.05 if threshold < 0.05 else threshold)
     total = rule.hold + filling
     waits_for_bursts = unanswered.LABELS.items() <= rule.fixed_labels.items()
@@ -408,7 +410,8 @@ def _compare_error_thresholds(
 def _find_allowed_error_rate(metric: Mapping[str, Any]) -> float | None:
     """The error rate (0 to 1) that a metric of a Canary allows. None if it measures something else."""
     limits = mapping(metric.get("thresholdRange"))
-    minimum, maximum = limits.get("min"), limits.get("max")
+    minimum = limits.get("min")
+    maximum = limits.get("max")
     scale: float | None = 100.0 if metric.get("name") == "request-success-rate" else None
     if query := metric.get("query"):
         try:

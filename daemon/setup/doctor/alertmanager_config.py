@@ -35,8 +35,10 @@ from daemon.util.parsing.lenient import at, list_mappings, mapping
 GROUP_BY_ALL = "group_by: ['...']"
 """The only grouping that separates the alerts of two canaries, whatever labels they have."""
 
-_MAX_GROUP_WAIT, _LONG_GROUP_WAIT = 1.0, 10.0
-_MAX_GROUP_INTERVAL, _LONG_GROUP_INTERVAL = 15.0, 60.0
+_MAX_GROUP_WAIT = 1.0
+_LONG_GROUP_WAIT = 10.0
+_MAX_GROUP_INTERVAL = 15.0
+_LONG_GROUP_INTERVAL = 60.0
 _MAX_REPEAT_INTERVAL = 300.0
 _COMMON_LABELS = frozenset({"alertname", "severity", "namespace", "cluster"})
 
@@ -51,7 +53,8 @@ def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Fi
         return []
     findings: list[Finding] = []
     alerts_by_route: dict[RouteMatch, list[str]] = {}
-    alerts, receivers = _list_alerts(rules, context), find_pullback_receivers(document.data)
+    alerts = _list_alerts(rules, context)
+    receivers = find_pullback_receivers(document.data)
     for name, labels in alerts:
         problems = []
         for place, variant in _list_namespaces(labels, context):
@@ -267,7 +270,8 @@ def _examine_receiver(document: Document, receiver: str, context: DoctorContext)
 
 
 def _examine_webhook(where: str, webhook: Mapping[str, Any], context: DoctorContext) -> Iterator[Finding]:
-    url, config = read_url(webhook), mapping(webhook.get("http_config"))
+    url = read_url(webhook)
+    config = mapping(webhook.get("http_config"))
     tls = mapping(config.get("tls_config"))
     has_credentials = (
         bool({"authorization", "basic_auth", "bearer_token", "bearer_token_file", "oauth2"} & set(config))

@@ -125,7 +125,8 @@ def _is_out_of_reach(problem: str) -> bool:
 
 
 async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
-    where, expected = "cluster detection.gateways", "a running pod with metrics"
+    where = "cluster detection.gateways"
+    expected = "a running pod with metrics"
     try:
         await gateways.find()
     except errors.ExternalError as error:
@@ -163,11 +164,13 @@ async def _examine_canary(
             await gateways.read()
         return await reader.measure(canary, workloads, _MAX_PODS)
 
-    now, rounds = asyncio.get_running_loop().time, list[Measurement | None]()
+    now = asyncio.get_running_loop().time
+    rounds = list[Measurement | None]()
     pause = min(settings.detection.interval, _MEASURED_SECONDS)
     try:
         await measure()
-        began, cpu = now(), cpu_time()
+        began = now()
+        cpu = cpu_time()
         while now() - began < _MEASURED_SECONDS + min(reader.pause, _MAX_PAUSE_SECONDS) or len(rounds) < 2:
             rounds.append((await asyncio.gather(measure(), asyncio.sleep(pause)))[0])
     except errors.ExternalError as error:

@@ -123,7 +123,8 @@ def list_namespaced_permissions(settings: Settings, documents: Sequence[Document
     """What the daemon needs in other namespaces: for its Lease, Helm releases, gateways, and the GitOps owners of the
     routes."""
     lease_namespace = settings.lease.namespace or read_own_namespace()
-    group, purpose = "coordination.k8s.io", "leader election"
+    group = "coordination.k8s.io"
+    purpose = "leader election"
     helm_namespaces = {release.namespace for release in settings.follow_ups.helm_values.values()}
     gateway_namespaces = {gateway.namespace for gateway in settings.detection.used_gateways}
     gitops = settings.follow_ups.gitops
@@ -143,7 +144,8 @@ def _list_gitops_permissions(
     for document in documents:
         if document.kind not in ROUTE_KINDS:
             continue
-        labels, annotations = document.labels, document.annotations
+        labels = document.labels
+        annotations = document.annotations
         for group, resource in _FLUX_RESOURCES.items():
             namespace = labels.get(f"{group}/namespace")
             if namespace:
@@ -296,7 +298,8 @@ async def _list_first_version(lister: Lister, versions: Sequence[Resource]) -> t
 
 
 def _examine_resource(resource: Resource, version: Resource | None, listing: _Listing) -> Finding:
-    where, kind = f"{_SOURCE} {resource.plural}.{resource.group}", resource.kind
+    where = f"{_SOURCE} {resource.plural}.{resource.group}"
+    kind = resource.kind
     if listing.refusal:
         # The API server refuses a request before it checks whether the resource exists.
         return not_checked("cluster/not-permitted", where, listing.refusal, RUN_AS_ADMINISTRATOR)

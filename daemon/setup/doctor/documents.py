@@ -166,7 +166,8 @@ def _find_code_blocks(text: str) -> Iterator[tuple[str, int, str]]:
     for number, line in enumerate(text.splitlines(), 1):
         fence = _FENCE.match(line)
         if start is None:
-            start, body = fence, []
+            start = fence
+            body = []
         elif fence and fence["ticks"].startswith(start["ticks"]) and not fence["language"]:
             yield start["language"].lower(), number - len(body), "\n".join(body)
             start = None

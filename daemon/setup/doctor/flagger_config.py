@@ -155,7 +155,8 @@ def _examine_credentials(
 ) -> Iterator[Finding]:
     if context.anonymous_flagger:
         return
-    url, where = split_url(str(webhook.get("url"))), canary.locate("webhooks", index, "url")
+    url = split_url(str(webhook.get("url")))
+    where = canary.locate("webhooks", index, "url")
     namespace = canary.namespace or url.username or ""
     command = f"pullback hooks -n {namespace or 'NAMESPACE'}"
     authenticator = context.webhook_authenticator
@@ -307,7 +308,8 @@ def find_weights(analysis: Mapping[str, Any]) -> tuple[float, ...]:
     """The weights that Flagger sets, ascending."""
     if listed := sequence(analysis.get("stepWeights")):
         return tuple(float(one) for one in listed if isinstance(one, int))
-    step, maximum = analysis.get("stepWeight"), analysis.get("maxWeight")
+    step = analysis.get("stepWeight")
+    maximum = analysis.get("maxWeight")
     if not isinstance(step, int) or step < 1:
         return ()
     last = maximum if isinstance(maximum, int) and 0 < maximum <= 100 else 100

@@ -34,7 +34,8 @@ async def examine_cluster(
     async def examine(canary: Canary) -> list[Finding]:
         async with slots:
             weights = await owners.of_weights(canary, store.own_routes(canary))
-            replicas, pause = await owners.of_replicas(canary), await owners.of_pause(canary)
+            replicas = await owners.of_replicas(canary)
+            pause = await owners.of_pause(canary)
             selectors = await owners.of_selectors(canary)
         found = [_examine_weight(canary, route, owner, is_suspended=suspends(canary.names)) for route, owner in weights]
         found += (_examine_selector(canary, one) for one in selectors)
@@ -50,14 +51,16 @@ def examine_files(store: DocumentStore, documents: Sequence[Document]) -> Iterat
         kind = "Application" if document.kind == "ApplicationSet" else document.kind
         if kind not in {resource.kind for resource in RESOURCES.values()}:
             continue
-        owner_kind, spec = FollowUpKind(kind), mapping(document.data.get("spec"))
+        owner_kind = FollowUpKind(kind)
+        spec = mapping(document.data.get("spec"))
         if document.kind == "ApplicationSet":
             spec = mapping(mapping(spec.get("template")).get("spec"))
         if not ignore_rules.keeps_ignored_fields(owner_kind, spec):
             continue
         for canary in filter(_has_weight_in_git, store.store.canaries()):
             for route in store.store.own_routes(canary):
-                data, fields = store.routes[route.ref].data, find_weight_fields(route, canary)
+                data = store.routes[route.ref].data
+                fields = find_weight_fields(route, canary)
                 rules = ignore_rules.add_shared_rules(spec, shared[0], data) if shared else spec
                 if any(ignore_rules.is_ignored(owner_kind, rules, data, one) for one in fields):
                     yield _report_ignored_weight(document.locate("spec"), f"{document.kind} {document.name}", route)

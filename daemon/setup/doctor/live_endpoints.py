@@ -160,7 +160,8 @@ async def _read_alertmanager(
     if unread := _examine_pod_files("alert_polling", dict(polling)):
         return [], unread, 0
     try:
-        headers, tls = polling.access.read_headers("Alertmanager"), polling.access.read_tls("Alertmanager")
+        headers = polling.access.read_headers("Alertmanager")
+        tls = polling.access.read_tls("Alertmanager")
     except (errors.ExternalError, OSError, UnicodeDecodeError) as error:
         return [], [fail("endpoints/credentials", "alert_polling", str(error), "a readable file",
                          "run this command in the pod of the daemon, which has the secrets")], 0  # fmt: skip
@@ -228,7 +229,8 @@ def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Findin
     if answer.status != 200:
         return fail("endpoints/unexpected-status", where, f"{name} answers {answer.status}", "200",
                     "check the URL, including its path prefix")  # fmt: skip
-    parsed, minimum = _VERSION.search(version), _MIN_VERSIONS[name]
+    parsed = _VERSION.search(version)
+    minimum = _MIN_VERSIONS[name]
     if parsed and (int(parsed[1]), int(parsed[2])) < minimum:
         expected = f"{'.'.join(map(str, minimum))} or newer"
         return warn("endpoints/old-version", where, f"{name} {version}", expected, "install a newer version")
@@ -275,14 +277,16 @@ async def _examine_known_metrics(settings: Settings, api: PrometheusApi) -> list
         return []
     if found:
         return [ok("endpoints/metric", "proof.prometheus_url", "Prometheus has a known metric of requests")]
-    observed, expected = "Prometheus has no known metric of requests", "a metric for the proof of 0% and for charts"
+    observed = "Prometheus has no known metric of requests"
+    expected = "a metric for the proof of 0% and for charts"
     fix = "send some requests and run `pullback protect --all`, or name your metric in detection.metrics"
     return [warn("endpoints/no-metric", "proof.prometheus_url", observed, expected, fix)]
 
 
 async def _examine_metrics(proof: ProofSettings, api: PrometheusApi) -> list[Finding]:
     """The metrics with which the daemon proves that a canary gets no traffic."""
-    where, findings = "proof.prometheus_query", []
+    where = "proof.prometheus_query"
+    findings = []
     names = metric_names(proof.prometheus_query)
     if not names:
         return [not_checked("endpoints/metric-unknown", where, "the query is not PromQL, or names no metric")]
@@ -375,7 +379,8 @@ async def examine_daemon(settings: Settings, session: aiohttp.ClientSession, url
             "daemon/not-checked", "daemon", "no --daemon-url", "kubectl -n pullback port-forward deployment/pullback "
             "8080, then pullback doctor --daemon-url http://127.0.0.1:8080",
         )]  # fmt: skip
-    ready_url, metrics_url = f"{url.rstrip('/')}/readyz", f"{url.rstrip('/')}/metrics"
+    ready_url = f"{url.rstrip('/')}/readyz"
+    metrics_url = f"{url.rstrip('/')}/metrics"
     ready = await get(session, ready_url)
     if ready.problem:
         return [fail("daemon/unreachable", ready_url, ready.problem, "a running daemon",
@@ -410,7 +415,8 @@ def _examine_ages(where: str, metrics: str, settings: Settings) -> Iterator[Find
         )
     elif not stale:
         yield ok("daemon/watches", where, f"{len(ages)} watches; oldest message {max(ages.values()):.0f} s ago")
-    watchdog, timeout = _WATCHDOG_AGE.search(metrics), settings.policy.watchdog_timeout
+    watchdog = _WATCHDOG_AGE.search(metrics)
+    timeout = settings.policy.watchdog_timeout
     if watchdog and settings.policy.watchdog_alertname and not float(watchdog["age"]) <= timeout:
         yield fail(
             "daemon/no-watchdog",

@@ -16,7 +16,8 @@ from daemon.util import errors
 from daemon.util.parsing.lenient import at, sequence, string_map
 
 _POLICIES = Resource("security.istio.io", "v1beta1", "peerauthentications", "PeerAuthentication")
-_NAME, _OWN_PORT = "app.kubernetes.io/name", 8080
+_NAME = "app.kubernetes.io/name"
+_OWN_PORT = 8080
 _JOIN = r"add Pullback to the mesh: upgrade its chart with --set-string 'podLabels.sidecar\.istio\.io/inject=true'"
 _ADMIT = "upgrade the chart of Pullback with --set istio.admitPlaintext=true"
 
@@ -34,7 +35,8 @@ def refuses_plaintext(pod: Json, port: int, policies: Sequence[Json], root_names
     excluded = at(pod, "metadata", "annotations", "traffic.sidecar.istio.io/excludeInboundPorts") or ""
     if not is_in_mesh(pod) or str(port) in excluded.replace(" ", "").split(","):
         return False
-    namespace, labels = at(pod, "metadata", "namespace"), string_map(at(pod, "metadata", "labels"))
+    namespace = at(pod, "metadata", "namespace")
+    labels = string_map(at(pod, "metadata", "labels"))
 
     def find(place: str, *, has_selector: bool) -> Any:
         for one in sorted(policies, key=lambda one: at(one, "metadata", "creationTimestamp") or ""):
@@ -59,7 +61,8 @@ async def examine(
         own = await _find_pod(client, settings.lease.namespace or None, {_NAME: "pullback"}) if policies else None
         if own is None:
             return []
-        root, refused = settings.kubernetes.istio_root_namespace, []
+        root = settings.kubernetes.istio_root_namespace
+        refused = []
         if not is_in_mesh(own):
             async for name, pod, port in _find_targets(settings, client, store, canaries, urls):
                 if refuses_plaintext(pod, port, policies, root):
@@ -83,7 +86,8 @@ async def _find_targets(
         for found in (await port_forward.find_pods_at(client, url))[:1]:
             yield f"{url.host}:{url.port}", await client.get(PODS, found.namespace, found.pod), found.port
     for canary in canaries:
-        profile, workload = settings.gates.profile_of(canary), store.stable_workload(canary) or store.workload(canary)
+        profile = settings.gates.profile_of(canary)
+        workload = store.stable_workload(canary) or store.workload(canary)
         checks = (settings.gates.checks.get(name, {}) for name in (*profile.pre_rollout, *profile.rollout))
         is_called = any(one.get("kind") == "http" and "$" in one.get("url", "$canary_service") for one in checks)
         if is_called and workload and (pod := await _find_pod(client, workload.namespace, workload.selector)):

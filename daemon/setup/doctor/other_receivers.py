@@ -19,7 +19,8 @@ _UNRELATED = [{"alertname": "DatabaseDown", "severity": severity} for severity i
 
 def examine(document: Document, alerts: Sequence[tuple[str, Mapping[str, str]]], *, polls: bool) -> Iterator[Finding]:
     """``alerts`` are the names and labels of the alerts that Pullback must receive."""
-    config, where = document.data, document.locate("route")
+    config = document.data
+    where = document.locate("route")
     if not isinstance(config["route"], Mapping):
         return
     before = {"route": _without_pullback(config["route"], config)}
@@ -63,14 +64,16 @@ def _examine_drill(document: Document) -> Iterator[Finding]:
 
 def _without_pullback(route: Mapping[str, Any], config: Mapping[str, Any]) -> Mapping[str, Any]:
     """The tree without the branches that lead to Pullback and notify nobody else."""
-    pullback, notifying = alert_routing.find_pullback_receivers(config), alert_routing.find_notifying_receivers(config)
+    pullback = alert_routing.find_pullback_receivers(config)
+    notifying = alert_routing.find_notifying_receivers(config)
 
     def list_receivers(branch: Mapping[str, Any], inherited: str) -> set[str]:
         own = str(branch.get("receiver") or inherited)
         return {own}.union(*(list_receivers(child, own) for _, child in list_mappings(branch, "routes")))
 
     def prune(branch: Mapping[str, Any], inherited: str) -> Mapping[str, Any]:
-        own, kept = str(branch.get("receiver") or inherited), []
+        own = str(branch.get("receiver") or inherited)
+        kept = []
         for _, child in list_mappings(branch, "routes"):
             receivers = list_receivers(child, own)
             if receivers & notifying or not receivers & {*pullback, "pullback"}:

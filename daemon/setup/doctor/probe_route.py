@@ -19,5 +19,6 @@ class ProbeRoute:
 
 def examine(config: Mapping[str, Any], labels: Mapping[str, str]) -> ProbeRoute:
     chosen = alert_delivery.choose_drill_labels(config, labels)
-    own, notified = alert_delivery.find_own_receivers(config), alert_delivery.find_notified(config, chosen)
+    own = alert_delivery.find_own_receivers(config)
+    notified = alert_delivery.find_notified(config, chosen)
     return ProbeRoute(chosen, bool(own), bool(notified))

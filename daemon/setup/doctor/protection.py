@@ -17,7 +17,8 @@ from daemon.util.parsing.text import abridge
 def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: bool) -> Iterator[Finding]:
     others = []
     for canary in sorted((one for one in canaries if not one.is_drill), key=lambda one: one.ref):
-        found, where = protection.evaluate(canary, now, is_running=is_running), f"cluster {canary.ref}"
+        found = protection.evaluate(canary, now, is_running=is_running)
+        where = f"cluster {canary.ref}"
         for why, step in failed_builds.list_causes(canary):
             yield warn("protection/failed-build", where, why, "that a rollback takes the build from users", step.text)
         if found.signals:

@@ -109,7 +109,8 @@ def _find_missing_subsets(documents: Sequence[Document]) -> Iterator[Finding]:
         for path, _, entries in _iterate_rules(document) if document.kind == "VirtualService" else ():
             for index, entry in enumerate(entries):
                 destination = mapping(entry.get("destination"))
-                host, subset = str(destination.get("host")).partition(".")[0], destination.get("subset")
+                host = str(destination.get("host")).partition(".")[0]
+                subset = destination.get("subset")
                 if subset and host in subsets and subset not in subsets[host]:
                     yield fail(
                         "routes/no-subset", document.locate(*path, "route", index), f"no DestinationRule defines "
@@ -137,7 +138,8 @@ def _examine_rules(
     is_supported = document.kind in ROUTE_KINDS
     closed_paths = _find_closed_paths(_inspect(document, context)) if is_supported else frozenset()
     for path, body, entries in _iterate_rules(document):
-        where, name = document.locate(*path), format_path(path[1:])
+        where = document.locate(*path)
+        name = format_path(path[1:])
         if document.kind in _GATEWAY_KINDS and entries and all(one.get("weight") == 0 for one in entries):
             yield warn(
                 "routes/no-weight", where, f"all backends of {name} have weight 0: its requests get errors",

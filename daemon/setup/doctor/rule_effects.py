@@ -76,7 +76,8 @@ class RuleEffects:
             self._set_active(ref, is_active=False)
 
     def examine(self, rules: Sequence[AlertingRule], lacks_route: Callable[[AlertingRule], bool]) -> list[Finding]:
-        effects, by_series = [], []
+        effects = []
+        by_series = []
         for rule in (rule for rule in rules if is_previewed(rule, self._context)):
             action = self._context.find_action(rule.fixed_labels) or AlertAction.IGNORE
             labels = {**self._context.external_labels, **_find_selected(rule), **rule.fixed_labels}
@@ -104,7 +105,8 @@ class RuleEffects:
 
     def _list_alerts(self, effect: _Effect) -> list[_Effect]:
         """One for each series of the rule that the correlation can tell from the others."""
-        rule, alerts = effect.rule, {}
+        rule = effect.rule
+        alerts = {}
         for series in self._context.series.get(rule.query, ()):
             labels = {**self._context.external_labels, **label_alert(rule, series)}
             # Another template can give any name. A version only tells the releases of one canary apart.
@@ -179,7 +181,8 @@ class RuleEffects:
         return dataclasses.replace(match, detail=match.detail.removeprefix("expression: "))
 
     def _find_problem(self, effect: _Effect) -> Finding | None:
-        name, where = effect.rule.name, effect.rule.locate()
+        name = effect.rule.name
+        where = effect.rule.locate()
         if effect.doubted:
             ref, why = min(effect.doubted.items())
             observed = f"{self._describe([effect])}. It can be another team's: it has {why}"
@@ -207,7 +210,8 @@ class RuleEffects:
         """Whether it is about stable, the controller, or only about objects by which no canary can be found."""
         if match.reason in {Reason.NAMES_STABLE, Reason.CONTROLLER_STATE}:
             return True
-        reader, stated = self._index.reader, _list_stated(effect.rule, effect.labels)
+        reader = self._index.reader
+        stated = _list_stated(effect.rule, effect.labels)
         kinds = {reader.kind(label) for label, value in stated if not reader.role(label, value)} - {None}
         return kinds == {Kind.OTHER} and not match.names_nothing
 

@@ -32,7 +32,8 @@ _LABEL_TEMPLATE = re.compile(r"\{\{-?\s*(?:\$labels|\.Labels)\.(\w+)\s*-?\}\}")
 
 async def read_series(api: PrometheusApi, rules: Sequence[AlertingRule]) -> Series:
     """A query has no entry if it fails or comes too late, or if its series give the alert no label."""
-    turns, found = asyncio.Semaphore(_PARALLEL_QUERIES), {}
+    turns = asyncio.Semaphore(_PARALLEL_QUERIES)
+    found = {}
 
     async def read(query: str) -> None:
         try:

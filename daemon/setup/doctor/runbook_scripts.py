@@ -34,7 +34,8 @@ def find_weight_command(script: Script) -> str:
 
 def split_commands(script: Script) -> Iterator[tuple[int, str]]:
     """Each command with its first line. Continued lines are joined, and comments are left out."""
-    first_line, command = 0, ""
+    first_line = 0
+    command = ""
     for number, line in enumerate(script.text.splitlines(), script.line):
         if not command:
             first_line = number

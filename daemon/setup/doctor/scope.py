@@ -83,7 +83,9 @@ def _is_known(document: Document) -> bool:
 def select_rules(rules: Rules, found: Sequence[Document], context: DoctorContext) -> tuple[Rules, list[Finding]]:
     """The rules about canaries, and findings about the selection."""
     configs = list(filter(alertmanager_config.is_configuration, found))
-    selected, routed, others = [], [], []
+    selected = []
+    routed = []
+    others = []
     for rule in rules.alerts:
         labels = alertmanager_config.predict_labels(rule, context)
         is_routed = _reaches_pullback(labels, configs)

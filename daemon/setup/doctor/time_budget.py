@@ -34,7 +34,9 @@ _WRITE_SECONDS = 1.0
 """From the webhook to the written route; measured: milliseconds."""
 _PROPAGATION_SECONDS = 2.0
 """From the written route to Envoy, in a small mesh."""
-_VMALERT, _VMALERT_DELAY_SECONDS, _MAX_ROUNDS = "delay of vmalert and of its recording rules", 30.0, 20
+_VMALERT = "delay of vmalert and of its recording rules"
+_VMALERT_DELAY_SECONDS = 30.0
+_MAX_ROUNDS = 20
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -85,7 +87,8 @@ class TimePath:
 
 def build_time_paths(rules: Rules, documents: Sequence[Document], context: DoctorContext) -> list[TimePath]:
     """The fastest rule for each error rate. An error rate at which no rule fires is left out."""
-    paths, error_rules = [], _find_error_rules(rules, context)
+    paths = []
+    error_rules = _find_error_rules(rules, context)
     for error_rate in ERROR_RATES:
         possible = (_build_path(rule, error_rate, rules, documents, context) for rule in error_rules)
         fastest = min((path for path in possible if path is not None), key=lambda path: path.total, default=None)
@@ -102,7 +105,8 @@ def examine_time_budget(rules: Rules, paths: Sequence[TimePath], context: Doctor
         return []
     path = next((one for one in paths if one.error_rate == ERROR_RATES[0]), None)
     if path is None:
-        where, fix = rollback_rule.locate("expr"), "add CanaryHighErrorRate of config/prometheus"
+        where = rollback_rule.locate("expr")
+        fix = "add CanaryHighErrorRate of config/prometheus"
         if not _find_error_rules(rules, context):
             return [warn(
                 "budget/unknown", where, "no rule that rolls back compares an error rate with a number, so the time "
@@ -149,8 +153,10 @@ def _build_path(
     condition = find_error_condition(rule.expression, rules.recordings, error_rate)
     if condition is None or condition.threshold >= error_rate:
         return None
-    threshold, window = condition.threshold, condition.window
-    configured_scrapes, configured_evaluations = read_scrape_interval(documents), _read_evaluation_interval(documents)
+    threshold = condition.threshold
+    window = condition.window
+    configured_scrapes = read_scrape_interval(documents)
+    configured_evaluations = _read_evaluation_interval(documents)
     scrape = _RECOMMENDED_INTERVAL_SECONDS if configured_scrapes is None else configured_scrapes
     evaluation = rule.interval or configured_evaluations or _DEFAULT_INTERVAL_SECONDS
     short_window = min(window, max(_RECOMMENDED_WINDOW_SECONDS, 4 * min(scrape, _RECOMMENDED_INTERVAL_SECONDS)))
@@ -204,7 +210,8 @@ def _build_recording_segments(rule: AlertingRule, rules: Rules, default_interval
 
 def _build_vmalert_segment(expression: Expression, rules: Rules, evaluation: float) -> TimeSegment:
     """vmalert queries the past, and a rule sees the result of a recording rule only in the next round."""
-    level, rounds = [expression], 0
+    level = [expression]
+    rounds = 0
     while rounds < _MAX_ROUNDS:
         names = {found.metric for one in level for found in find_selectors(one, {})}
         if not (level := [rules.recordings[name] for name in names & rules.recordings.keys()]):

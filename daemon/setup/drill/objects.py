@@ -34,7 +34,8 @@ WEIGHT = routes.WEIGHT
 
 _IMAGE = "registry.k8s.io/pause:3.10"
 _PROMOTED_REVISION = "none"
-_MAX_DELETE_ATTEMPTS, _RETRY_SECONDS = 4, 0.5
+_MAX_DELETE_ATTEMPTS = 4
+_RETRY_SECONDS = 0.5
 
 Json = dict[str, Any]
 
@@ -95,7 +96,8 @@ class TestCanary:
             raise DrillFailedError(DrillStep.SETUP, f"cannot create the test canary: {error}") from error
 
     async def _create_for_flagger(self, now: datetime.datetime) -> None:
-        namespace, identity = self._namespace, self._identity
+        namespace = self._namespace
+        identity = self._identity
         await self._create(CANARIES, build_canary(namespace, identity, self._expires_at, self.route_resource.kind))
         await self._create(DEPLOYMENTS, build_deployment(namespace, identity))
         await self._create(self.route_resource, build_route(namespace, identity, self.route_resource))

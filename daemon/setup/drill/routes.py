@@ -5,8 +5,10 @@ from typing import Any, NamedTuple
 
 from daemon.traffic.routing.kinds import ROUTE_KINDS
 
-NAME, WEIGHT = "pullback-drill", 50
-STABLE, CANARY = f"{NAME}-primary", f"{NAME}-canary"
+NAME = "pullback-drill"
+WEIGHT = 50
+STABLE = f"{NAME}-primary"
+CANARY = f"{NAME}-canary"
 _WEIGHTS = {STABLE: 100 - WEIGHT, CANARY: WEIGHT}
 _NGINX = "nginx.ingress.kubernetes.io/canary"
 

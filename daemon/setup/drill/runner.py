@@ -138,10 +138,8 @@ class AlertSender:
     async def _request(self, method: str, url: str, **arguments: Any) -> bytes:
         settings = self._settings
         timeout = aiohttp.ClientTimeout(total=settings.timeout)
-        headers, arguments["ssl"] = (
-            settings.access.read_headers("Alertmanager"),
-            settings.access.read_tls("Alertmanager"),
-        )
+        headers = settings.access.read_headers("Alertmanager")
+        arguments["ssl"] = settings.access.read_tls("Alertmanager")
         try:
             async with self._session.request(method, url, headers=headers, timeout=timeout, **arguments) as response:
                 body, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
@@ -156,7 +154,8 @@ class AlertSender:
 def _describe_alert(alert: Mapping[str, Any]) -> str:
     receivers = ", ".join(str(one["name"]) for one in alert["receivers"]) or "none"
     status = alert["status"]
-    silences, inhibitors = list_texts(status, "silencedBy"), list_texts(status, "inhibitedBy")
+    silences = list_texts(status, "silencedBy")
+    inhibitors = list_texts(status, "inhibitedBy")
     muted = f", silenced by {', '.join(silences)}" if silences else ""
     muted += f", inhibited by {', '.join(inhibitors)}" if inhibitors else ""
     return f"receivers of the alert: {receivers}{muted}"
@@ -279,7 +278,8 @@ class Drill:
         return run
 
     async def _run_steps(self) -> None:
-        run, progress = self._run, self._progress
+        run = self._run
+        progress = self._progress
         self._report("Preparing the canary")
         revision = await self._prepare_canary()
         self._report("Waiting until the daemon has observed the canary")
@@ -308,7 +308,8 @@ class Drill:
 
     async def _prepare_canary(self) -> str:
         """Creates the test canary, or checks the existing one. Returns its revision."""
-        options, now = self._options, self._clock.now()
+        options = self._options
+        now = self._clock.now()
         if not options.canary:
             await self._canary.delete_expired(now)
             await self._canary.create(self._run.identity, now, options.timeout + _EXPIRY_MARGIN_SECONDS)
@@ -367,7 +368,9 @@ class Drill:
 
     async def _store_result(self) -> None:
         """Writes the result into the rollback of the drill, or into a new one if the drill failed before."""
-        run, now, failure = self._run, self._clock.now(), self._run.failure
+        run = self._run
+        now = self._clock.now()
+        failure = self._run.failure
         outcome = DrillOutcome.PASSED if failure is None else DrillOutcome.FAILED
         drill_result = DrillResult(outcome, now, "" if failure is None else f"{failure.step}: {failure}")
         patch = StatusPatch(drill_result=drill_result)

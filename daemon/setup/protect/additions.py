@@ -36,7 +36,8 @@ class Additions:
     @classmethod
     async def read(cls, client: KubernetesClient, daemon: str, required: Sequence[Resource] = ()) -> Additions:
         """Without the kinds that the user may not list. Raises Rejected if such a kind is ``required``."""
-        objects, labels = [], f"{ADDED_FOR}={daemon.partition('/')[0]}"
+        objects = []
+        labels = f"{ADDED_FOR}={daemon.partition('/')[0]}"
         for resource in (PROMETHEUS_RULES, POD_MONITORS, SERVICE_MONITORS, NETWORK_POLICIES):
             try:
                 objects += [(resource, one) for one in await changes.find_all(client, resource, labels=labels)]

@@ -60,7 +60,8 @@ class RulePlanner:
         self.prometheus = prometheus
         self.store = store
         self.subject = subject
-        self.installation, self.canary = subject.installation, subject.canary
+        self.installation = subject.installation
+        self.canary = subject.canary
 
     async def plan(self) -> tuple[list[Membership], list[Change]]:
         """The rules, and the monitors. Raises MissingError if alerts cannot protect the canary, and ExternalError."""
@@ -77,7 +78,8 @@ class RulePlanner:
             # Of the same counters, further rules add only the alert about latency.
             description = leave_unanswered(description) if description.histogram else None
         kept = {*self.prometheus.cluster_labels, self.operator.enforced_label} - {"", "namespace"}
-        settings, rules = self.installation.settings, []
+        settings = self.installation.settings
+        rules = []
         options = alert_rules.RuleOptions(settings.rule_thresholds(self.canary), tuple(sorted(kept)))
         if description is not None:
             gateways = [one.entry.namespace for one in self.subject.gateways]
@@ -104,7 +106,8 @@ class RulePlanner:
             series = GatewaySeries(gateway_series.ISTIO, new, old, trusted)
             is_known = await self._query(f"count({series.select(stable=True)[0]})")
             return [series] if is_known else [], []
-        counted, planned = [], []
+        counted = []
+        planned = []
         for gateway in self.subject.gateways:
             if self.operator.enforced_label and gateway.entry.namespace != self.canary.ref.namespace:
                 self.subject.warnings.append(f"with enforcedNamespaceLabel, alert rules cannot read {gateway}")
@@ -126,7 +129,8 @@ class RulePlanner:
         return counted, planned
 
     async def _plan_gateway_monitor(self, gateway: Gateway) -> list[Change]:
-        namespace, digest = gateway.entry.namespace, hashlib.sha256(gateway.entry.key.encode()).hexdigest()[:8]
+        namespace = gateway.entry.namespace
+        digest = hashlib.sha256(gateway.entry.key.encode()).hexdigest()[:8]
         metadata = {
             "name": f"{self.installation.name}-protect-{namespace}-{digest}",
             "labels": {GATEWAY_NAMESPACE: namespace},
@@ -136,7 +140,9 @@ class RulePlanner:
         return await self.operator.plan_monitor(POD_MONITORS, metadata, monitor, f"let Prometheus scrape {gateway}")
 
     async def _describe(self) -> tuple[RequestDescription, list[Change]]:
-        canary, pods, custom = self.canary, self.subject.pods, self.installation.settings.detection.families
+        canary = self.canary
+        pods = self.subject.pods
+        custom = self.installation.settings.detection.families
         paths = pods[0].probe_paths if pods else ()
         series = await self.operator.select_monitored(await request_series.find(self._query, canary, custom))
         urls = [yarl.URL(one) for pod in pods[:1] for one in pod.endpoints or pod.guesses]
@@ -145,7 +151,8 @@ class RulePlanner:
             known = discovery.describe_series(canary, series, probe_paths=paths, custom=custom)
         except errors.Rejected as error:
             # A second job would count each request twice.
-            problem, can_scrape = str(error), not discovery.has_requests(series)
+            problem = str(error)
+            can_scrape = not discovery.has_requests(series)
         else:
             if any(labels.get("job", "").endswith(blind_spots.name_monitor(canary)) for labels, _ in series):
                 known = dataclasses.replace(known, scrape_seconds=known.scrape_seconds or _SCRAPE_SECONDS)

@@ -124,14 +124,17 @@ class CanaryPlan:
 
     async def plan(self, store: Store, *, gates: bool, url: str | None) -> list[Change]:
         """The changes of the canary's own object."""
-        canary, detection = self.canary, self.installation.settings.detection
+        canary = self.canary
+        detection = self.installation.settings.detection
         if canary.is_by_replicas:
-            self.is_possible, self.missing = False, _BETWEEN_ROUTES if canary.is_removed else _BY_REPLICAS
+            self.is_possible = False
+            self.missing = _BETWEEN_ROUTES if canary.is_removed else _BY_REPLICAS
             return []
         try:
             planned = [*await self._plan_webhooks(gates=gates, url=url), *self._plan_detection()]
         except (MissingError, errors.NotFound, errors.Rejected) as error:
-            self.is_possible, self.missing = False, str(error)
+            self.is_possible = False
+            self.missing = str(error)
             return []
         # Without either, the settings protect every canary.
         if not canary.has_controller and (planned or canary.detection_acts):
@@ -165,7 +168,8 @@ class CanaryPlan:
         return dataclasses.replace(change, apply=apply)
 
     async def find_gateways(self, store: Store, earlier: GatewaySearch) -> None:
-        installation, canary = self.installation, self.canary
+        installation = self.installation
+        canary = self.canary
         search = earlier.for_namespace(canary.workload_namespace)
         try:
             if is_undivided(canary):
@@ -187,7 +191,8 @@ class CanaryPlan:
             self.warnings += search.problems if self.gateways else [*search.problems, _UNSEEN]
 
     async def _plan_webhooks(self, *, gates: bool, url: str | None) -> list[Change]:
-        installation, ref = self.installation, self.canary.ref
+        installation = self.installation
+        ref = self.canary.ref
         if self.canary.object_kind.kind != CANARIES.kind:
             return []
         document = await installation.client.get(CANARIES, ref.namespace, ref.name)
@@ -221,10 +226,9 @@ class CanaryPlan:
         # A route that names no canary needs the annotation to count as one.
         if canary.detection_acts or not (only_reports or canary.is_removed):
             return []
-        subject, (name, value) = (
-            f"{canary.object_kind.kind} {canary.object_ref}",
-            (annotations.DETECTION, annotations.DETECTION_ACTS),
-        )
+        subject = f"{canary.object_kind.kind} {canary.object_ref}"
+        name = annotations.DETECTION
+        value = annotations.DETECTION_ACTS
         action = self.reaction.verb
         return [
             Change(

@@ -91,7 +91,8 @@ async def create(client: KubernetesClient, resource: Resource, manifest: Mapping
 
 
 async def put(client: KubernetesClient, resource: Resource, manifest: Mapping[str, Any], owners: Owners) -> None:
-    namespace, name = manifest["metadata"]["namespace"], manifest["metadata"]["name"]
+    namespace = manifest["metadata"]["namespace"]
+    name = manifest["metadata"]["name"]
     try:
         await create(client, resource, manifest, owners)
     except errors.AlreadyExists:
@@ -102,7 +103,8 @@ async def plan_object(
     client: KubernetesClient, resource: Resource, manifest: Mapping[str, Any], purpose: str, owners: Owners = ()
 ) -> list[Change]:
     """Empty if the object exists with this content."""
-    namespace, name = manifest["metadata"]["namespace"], manifest["metadata"]["name"]
+    namespace = manifest["metadata"]["namespace"]
+    name = manifest["metadata"]["name"]
     present = await find(client, resource, namespace, name) or {}
     if all(present.get(field) == value for field, value in manifest.items() if field != "metadata"):
         return []
@@ -111,7 +113,8 @@ async def plan_object(
 
 
 def deletion(client: KubernetesClient, resource: Resource, document: Mapping[str, Any]) -> Change:
-    namespace, name = document["metadata"]["namespace"], document["metadata"]["name"]
+    namespace = document["metadata"]["namespace"]
+    name = document["metadata"]["name"]
     subject = f"{resource.kind} {namespace}/{name}"
 
     async def delete() -> None:

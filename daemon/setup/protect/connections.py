@@ -26,7 +26,9 @@ from daemon.util.parsing.lenient import at, string_map
 
 async def _find_callers(installation: Installation, prometheus_namespace: str) -> tuple[Caller | None, Caller | None]:
     """Pullback, and the Prometheus of the operator. Raises ExternalError."""
-    client, own, scraper = installation.client, None, None
+    client = installation.client
+    own = None
+    scraper = None
     if deployment := await changes.find(client, DEPLOYMENTS, installation.namespace, installation.name):
         selector = string_map(at(deployment, "spec", "selector", "matchLabels"))
         planned = Caller("Pullback", installation.namespace, selector, deployment["spec"]["template"])
@@ -47,7 +49,8 @@ async def _find_running(
 
 async def plan(one: CanaryPlan, operator: Operator | None, store: Store, reader: Endpoint | None) -> list[Change]:
     """``reader`` can read the metrics of a pod. Raises ExternalError."""
-    installation, canary = one.installation, one.canary
+    installation = one.installation
+    canary = one.canary
     namespaces = {canary.workload_namespace, *(gateway.entry.namespace for gateway in one.gateways)}
     closed = {name for name in namespaces if await changes.find_all(installation.client, NETWORK_POLICIES, name)}
     if not closed:
@@ -83,7 +86,8 @@ async def plan(one: CanaryPlan, operator: Operator | None, store: Store, reader:
 
 async def plan_monitoring(installation: Installation, endpoints: Mapping[str, Endpoint | None]) -> list[Change]:
     """``endpoints`` are by the name of the program. kube-prometheus isolates both. Raises ExternalError."""
-    client, planned = installation.client, []
+    client = installation.client
+    planned = []
     own, _ = await _find_callers(installation, "")
     for name, endpoint in endpoints.items():
         if own is None or endpoint is None or not endpoint.namespace:
@@ -99,7 +103,8 @@ async def _find_ports(installation: Installation, pod: MeasuredPod, reader: Endp
     """Those that Pullback reads. Empty if the pod shows that it has no metrics."""
     if pod.endpoints:
         return [yarl.URL(one).port or 0 for one in pod.endpoints]
-    unknown, custom = [], tuple(installation.settings.detection.families)
+    unknown = []
+    custom = tuple(installation.settings.detection.families)
     for url in map(yarl.URL, pod.guesses):
         port = url.port or 0
         if reader is None:

@@ -66,7 +66,8 @@ class Fleet:
     async def plan(self, canaries: Sequence[Canary], *, gates: bool, url: str | None) -> list[Change]:
         """``url``: the daemon's address for Flagger. Raises ExternalError, and MissingError for a probe."""
         installation = self.installation
-        self.plans, self.unloaded_groups = [CanaryPlan(installation, one) for one in canaries], []
+        self.plans = [CanaryPlan(installation, one) for one in canaries]
+        self.unloaded_groups = []
         planned = await self._plan_each(lambda one: one.plan(self.store, gates=gates, url=url))
         for one in self.possible if self.probes else ():
             planned += await probe_paths.plan(one, self.store, self.pods, self.probes)
@@ -118,7 +119,8 @@ class Fleet:
         return []
 
     async def _plan_monitoring(self) -> list[Change]:
-        prometheus, planned = self.prometheus, list[Change]()
+        prometheus = self.prometheus
+        planned = list[Change]()
         if prometheus is None or not self.possible:
             return []
         try:
@@ -144,7 +146,8 @@ class Fleet:
             canaries = [one.canary for one in self.possible]
             labels = probe.build_labels(canaries[0].ref, self.installation.settings.label_names)
             route = probe_route.examine(routing, {**external, **labels})
-            self.probe_labels, self.is_probe_silenced = route.labels, route.notifies_people or not route.has_receiver
+            self.probe_labels = route.labels
+            self.is_probe_silenced = route.notifies_people or not route.has_receiver
             wanted["alert_polling"] = settings.build_polling(str(self.alertmanager), routing, external, *canaries)
         return wanted
 
@@ -226,6 +229,7 @@ async def _plan_rules(planner: RulePlanner) -> list[Change]:
     try:
         one.rules, monitors = await planner.plan()
     except (MissingError, errors.ExternalError) as error:
-        one.no_alerts, one.rules = str(error), () if isinstance(error, SeveralWorkersError) else None
+        one.no_alerts = str(error)
+        one.rules = () if isinstance(error, SeveralWorkersError) else None
         return []
     return monitors

@@ -141,7 +141,8 @@ class Installation:
         if not flagger.secret_files:
             raise MissingError("the chart has no secrets.flagger.webhookSecrets")
         # The chart mounts each entry as .../SECRET/KEY.
-        name, key = flagger.secret_files[0].parent.name, flagger.secret_files[0].name
+        name = flagger.secret_files[0].parent.name
+        key = flagger.secret_files[0].name
         data = mapping(at(await changes.find(self.client, _SECRETS, self.namespace, name), "data"))
         if key not in data:
             raise MissingError(f"there is no Secret {self.namespace}/{name} with the key {key}")

@@ -123,7 +123,8 @@ class Endpoint:
     def reached_at(self, url: yarl.URL, proxy: str = "") -> Endpoint:
         """The same program, called in another way."""
         other = copy.copy(self)
-        other._target, other._proxy = url, proxy  # noqa: SLF001
+        other._target = url
+        other._proxy = proxy  # noqa: SLF001
         return other
 
     def within(self, cluster_labels: Mapping[str, str]) -> Endpoint:
@@ -194,9 +195,11 @@ class Endpoint:
         self, method: str, path: str, body: Any, query: Mapping[str, str], keep: http_responses.ChunkFilter = aiter
     ) -> bytes:
         path = self._target.path.rstrip("/") + path
-        request, before = f"{method} {self._target.with_user(None).with_path(path)}", ""
+        request = f"{method} {self._target.with_user(None).with_path(path)}"
+        before = ""
         kind = "application/x-www-form-urlencoded" if isinstance(body, bytes) else "application/json"
-        headers, tls = self.access.read_headers(str(self)), self.access.read_tls(str(self))
+        headers = self.access.read_headers(str(self))
+        tls = self.access.read_tls(str(self))
         if self._proxy and not headers:
             try:
                 proxied = send_through_proxy(self._api, method, self._proxy + path, query, body, kind)

@@ -16,7 +16,8 @@ from daemon.setup.protect.label_selectors import NAMESPACE_NAME, selects
 from daemon.util.parsing.lenient import at, mapping, sequence, string_map, text
 
 _APPLICATION_LABELS = ("app", "name", "app.kubernetes.io/name")
-_AMBIENT, _TUNNEL_PORT = "ambient.istio.io/redirection", 15008
+_AMBIENT = "ambient.istio.io/redirection"
+_TUNNEL_PORT = 15008
 
 Document = Mapping[str, Any]
 
@@ -42,7 +43,8 @@ class Target(NamedTuple):
 
 async def plan(installation: Installation, caller: Caller, target: Target) -> list[Change]:
     """Empty if the connection is open. Raises ExternalError."""
-    client, namespace = installation.client, target.pod["metadata"]["namespace"]
+    client = installation.client
+    namespace = target.pod["metadata"]["namespace"]
     policies = await changes.find_all(client, NETWORK_POLICIES, namespace)
     if not policies or at(target.pod, "spec", "hostNetwork"):
         return []
@@ -52,10 +54,8 @@ async def plan(installation: Installation, caller: Caller, target: Target) -> li
     for blocking in find_blocking(
         policies, caller, await label_selectors.read_namespace(client, caller.namespace), target
     ):
-        name, kind = (
-            blocking["metadata"]["name"],
-            {"apiVersion": NETWORK_POLICIES.api_version, "kind": NETWORK_POLICIES.kind},
-        )
+        name = blocking["metadata"]["name"]
+        kind = {"apiVersion": NETWORK_POLICIES.api_version, "kind": NETWORK_POLICIES.kind}
         metadata = {
             **target.metadata,
             "namespace": namespace,

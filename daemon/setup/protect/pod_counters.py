@@ -30,7 +30,8 @@ async def find(subject: CanaryPlan, access: PodAccess) -> RequestMetricSettings 
     is_measured = Source.PODS in protection.read_measured(subject.canary)
     if is_measured or not (subject.reads_pods and subject.pods) or subject.pods[0].has_sidecar:
         return None
-    pod, found = subject.pods[0], None
+    pod = subject.pods[0]
+    found = None
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(_SECONDS):
             for url in pod.endpoints or pod.guesses:

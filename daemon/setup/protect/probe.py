@@ -44,7 +44,8 @@ class Probe:
 
     async def run(self, labels: Mapping[str, str], *, is_silenced: bool) -> None:
         """Raises MissingError. Polling also finds a silenced probe; a webhook needs one without a silence."""
-        identity, now = labels[alert.DRILL_ID_LABEL], self._clock.now()
+        identity = labels[alert.DRILL_ID_LABEL]
+        now = self._clock.now()
         replicas = await self._alertmanager.find_replicas(self._installation.client)
 
         async def call(method: str, path: str, body: object) -> None:
@@ -54,7 +55,8 @@ class Probe:
                 if isinstance(result, BaseException):
                     raise result
 
-        start, end = now - _MARGIN, now + datetime.timedelta(seconds=self._timeout) + _MARGIN
+        start = now - _MARGIN
+        end = now + datetime.timedelta(seconds=self._timeout) + _MARGIN
         if is_silenced:
             # It expires after the alert, so that nobody is notified if this command is killed.
             await call("POST", "/api/v2/silences", build_silence(labels, start, end + _MARGIN))
@@ -67,7 +69,8 @@ class Probe:
                 await call("POST", "/api/v2/alerts", [{"labels": labels, **_span(start, now)}])
 
     async def _wait_for_answer(self, identity: str) -> None:
-        installation, loop = self._installation, asyncio.get_running_loop()
+        installation = self._installation
+        loop = asyncio.get_running_loop()
         deadline = loop.time() + self._timeout
         while loop.time() < deadline:
             events, _ = await installation.client.list(

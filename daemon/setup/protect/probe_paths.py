@@ -93,7 +93,8 @@ def _can_be_probe(endpoint: EndpointCounters) -> bool:
 
 
 def _plan_annotation(subject: CanaryPlan, store: Store) -> list[Change]:
-    canary, client = subject.canary, subject.installation.client
+    canary = subject.canary
+    client = subject.installation.client
     value = write_probes(subject.probes)
     marks = {annotations.PROBE: value}
     # An annotation that the team has put on the canary's object has priority.

@@ -80,7 +80,8 @@ class Operator:
         self, resource: Resource, metadata: Mapping[str, Any], spec: Mapping[str, Any], purpose: str
     ) -> list[Change]:
         """Empty if the object exists like this. Raises NotFound if its kind is not installed, and MissingError."""
-        client, name = self.installation.client, metadata["name"]
+        client = self.installation.client
+        name = metadata["name"]
         namespace, labels = await self.place(resource, spec["namespaceSelector"]["matchNames"][0])
         labels |= metadata.get("labels", {})
         present, _ = await client.list(resource, namespace, fields=f"metadata.name={name}")

@@ -104,7 +104,8 @@ async def plan_hand_back(hand_back: HandBack, removal: Removal, is_selected: Sel
 
 def _plan_thaw(hand_back: HandBack, is_selected: Selection) -> Iterator[Change]:
     """Nothing would keep a freeze, and a later installation would find it. It stays for canaries that stay."""
-    store, client = hand_back.view.store, KubernetesFreezeClient(hand_back.client)
+    store = hand_back.view.store
+    client = KubernetesFreezeClient(hand_back.client)
     for freeze in store.all_freezes():
         refs = [canary.ref for canary in store.canaries_in(freeze.namespace)] or [CanaryRef(freeze.namespace, "")]
         if all(map(is_selected, refs)):

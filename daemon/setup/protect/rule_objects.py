@@ -19,9 +19,11 @@ from daemon.util import errors
 from daemon.util.concurrency import conflicts
 from daemon.util.parsing.lenient import at, sequence, string_map, text
 
-_NAMESPACE, _MEMBERS = "pullback.dev/canary-namespace", "pullback.dev/canaries"
+_NAMESPACE = "pullback.dev/canary-namespace"
+_MEMBERS = "pullback.dev/canaries"
 """A label, and an annotation with NAME=STEM for each canary."""
-_ATTEMPTS, _SHOWN_NAMES = 100, 3
+_ATTEMPTS = 100
+_SHOWN_NAMES = 3
 
 Document = Mapping[str, Any]
 
@@ -86,7 +88,8 @@ class RuleObjects:
 
     def _plan_write(self, key: str, rules: RuleSet, present: Document | None) -> Change:
         name = text(at(present, "metadata", "name")) or f"{self.daemon.partition('/')[2]}-rules.{self.namespace}.{key}"
-        members, groups = sorted(rules.members), rules.render(f"{self.namespace}-{key}")
+        members = sorted(rules.members)
+        groups = rules.render(f"{self.namespace}-{key}")
         metadata = {
             "namespace": self.place,
             "name": name,
@@ -108,7 +111,8 @@ class RuleObjects:
         return Change(f"{PROMETHEUS_RULES.kind} {self.place}/{name}: {purpose}", write, manifest)
 
     def _plan_deletion(self, document: Document) -> Change:
-        name, version = document["metadata"]["name"], document["metadata"]["resourceVersion"]
+        name = document["metadata"]["name"]
+        version = document["metadata"]["resourceVersion"]
 
         async def delete() -> None:
             with contextlib.suppress(errors.NotFound):

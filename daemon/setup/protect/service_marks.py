@@ -63,7 +63,8 @@ def _find_marked(store: Store) -> list[ServiceSpec]:
 
 
 def _plan_erasure(client: KubernetesClient, resource: Resource, ref: CanaryRef, names: Iterable[str]) -> Change:
-    subject, erased = f"{resource.kind} {ref}", dict.fromkeys(names)
+    subject = f"{resource.kind} {ref}"
+    erased = dict.fromkeys(names)
     return Change(
         f"{subject}: remove the protection for the next releases",
         _annotate(client, resource, ref, erased),

@@ -14,14 +14,16 @@ from daemon.setup.protect.installation import Installation
 from daemon.setup.protect.probe import Probe
 from daemon.util import errors, system
 
-_POLL_SECONDS, _CHECK_AGAIN_SECONDS = 0.5, 3.0
+_POLL_SECONDS = 0.5
+_CHECK_AGAIN_SECONDS = 3.0
 _PATIENCE_SECONDS = 45.0
 """Once Prometheus has loaded the rules of one canary, the others get this time for two scrapes and an evaluation."""
 
 
 async def verify(fleet: Fleet, clock: system.Clock, timeout: float, report: Callable[[str], None]) -> None:
     """Gives each plan its ``signals`` and ``detail``, or says what is ``missing``. Raises MissingError for all."""
-    installation, plans = fleet.installation, [one for one in fleet.plans if not one.missing]
+    installation = fleet.installation
+    plans = [one for one in fleet.plans if not one.missing]
     if not plans:
         return
     if problem := await definitions.describe_outdated(installation.client):
@@ -62,7 +64,8 @@ async def _wait_for_restart(installation: Installation, clock: system.Clock, tim
 
 async def _wait_for_states(plans: Sequence[CanaryPlan], lost_probe: str, *, are_rules_new: bool) -> None:
     """Asks again while Prometheus can still load the new rules."""
-    now, loaded_at = asyncio.get_running_loop().time, None
+    now = asyncio.get_running_loop().time
+    loaded_at = None
     while True:
         interval = _POLL_SECONDS * max(1, len(plans) / 10)
         are_final = await asyncio.gather(*(_check(one, lost_probe, interval) for one in plans))
@@ -86,7 +89,8 @@ async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
             await asyncio.sleep(interval)
             canary = await plan.canaries.read(canary.ref)
     except errors.ExternalError as error:
-        plan.signals, plan.missing = (), f"its state is unknown: {error}"
+        plan.signals = ()
+        plan.missing = f"its state is unknown: {error}"
         return isinstance(error, errors.NotFound | errors.Rejected)
     # These facts follow from Services and workloads, which this read lacks.
     canary = dataclasses.replace(
@@ -97,7 +101,8 @@ async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
     )
     found = protection.evaluate(canary, evidence.at)
     plan.signals = tuple(one for one in found.signals if one != "alerts" or not lost_probe)
-    plan.coverage, plan.limits = found.coverage, found.limits
+    plan.coverage = found.coverage
+    plan.limits = found.limits
     plan.missing = "" if plan.signals else "; ".join(filter(None, (found.detail, found.fix, lost_probe)))
     plan.detail = f"alerts do not work, because {lost_probe}" if lost_probe else found.detail
     return bool(not plan.expects_alerts or evidence.alerts.holds or not evidence.write.holds or canary.skips_analysis)

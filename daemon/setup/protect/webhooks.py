@@ -86,7 +86,8 @@ def add(
 
 def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[Webhook]) -> list[Change]:
     """The same write stores the copy from which the daemon restores the webhooks after a deployment."""
-    present, ref = read(canary), CanaryRef(canary["metadata"]["namespace"], canary["metadata"]["name"])
+    present = read(canary)
+    ref = CanaryRef(canary["metadata"]["namespace"], canary["metadata"]["name"])
     if list(wanted) == present:
         return []
 

@@ -9,8 +9,10 @@ from daemon.setup.protect.changes import MissingError
 from daemon.setup.protect.monitoring import Endpoint
 from daemon.util import errors
 
-_ROUNDS, _READS = 4, 4
-_SECONDS, _SECONDS_PER_LINE = 15.0, 0.003
+_ROUNDS = 4
+_READS = 4
+_SECONDS = 15.0
+_SECONDS_PER_LINE = 0.003
 """For all reads. The selected lines stand for a page that can be 20 times as long."""
 _UNFINISHED = "a pod answers too slowly to show whether its workers share their counters; run this command again"
 

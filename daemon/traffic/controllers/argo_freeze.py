@@ -25,7 +25,8 @@ _RENEWAL_SECONDS = 600
 
 def add_to(planned: Enforcement, canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> Enforcement:
     """``planned`` is what the other restrictions need."""
-    progress, has_deadline = hold_step.read_progress(canary), loans.ROLLOUT_DEADLINE in canary.borrowed
+    progress = hold_step.read_progress(canary)
+    has_deadline = loans.ROLLOUT_DEADLINE in canary.borrowed
     if _keeps_at_zero(canary, limit):
         wanted = int((now - (canary.analysis_started_at or now)).total_seconds()) + _LEASE_SECONDS
         is_current = has_deadline and progress.ready_delay > 0 and wanted - progress.ready_delay < _RENEWAL_SECONDS

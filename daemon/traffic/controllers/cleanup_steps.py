@@ -80,7 +80,8 @@ class CleanupInput:
             return False
         if self.analysed_template:
             return self.workload.template_hash != self.analysed_template
-        changed_at, started_at = self.workload.template_changed_at, self.canary.analysis_started_at
+        changed_at = self.workload.template_changed_at
+        started_at = self.canary.analysis_started_at
         return changed_at is not None and started_at is not None and changed_at > started_at
 
 

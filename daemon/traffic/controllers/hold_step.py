@@ -22,7 +22,8 @@ def find(canary: Canary, *, restarts: bool) -> int:
     checks, it is the last pause that the Rollout has reached, else a pause at its first weight, else its last complete
     weight. A step that lowers the weight counts as a check, because a hold must neither delay nor undo it.
     """
-    progress, held = read_progress(canary), canary.current_held_at
+    progress = read_progress(canary)
+    held = canary.current_held_at
     steps = progress.steps
     if not steps:
         return 0
@@ -92,7 +93,8 @@ def _find_earliest_with_pods(canary: Canary, progress: RolloutProgress) -> int:
 
 def _find_position(progress: RolloutProgress, held: HeldAt | None, end: int) -> int:
     """The last step before ``end`` whose traffic the canary may have."""
-    steps, position = progress.steps, min(progress.index, end - 1)
+    steps = progress.steps
+    position = min(progress.index, end - 1)
     if held is not None and held.step is not None:
         return min(position, held.step)
     is_rising = 0 < position == progress.index and steps[position].weight > steps[position - 1].weight

@@ -68,7 +68,8 @@ def restart_after_return(canary: Canary, workload: Workload | None, revisions: S
         return canary
     other = newest(record for record in revisions if record.revision != canary.revision and record.started_at)
     replaced_at = other.started_at if other is not None else None
-    started_at, returned_at = canary.analysis_started_at, workload.template_changed_at
+    started_at = canary.analysis_started_at
+    returned_at = workload.template_changed_at
     if started_at and replaced_at and returned_at and started_at < replaced_at <= returned_at:
         return with_start(canary, max(returned_at, replaced_at + _MOMENT))
     return canary

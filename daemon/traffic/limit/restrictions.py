@@ -91,7 +91,9 @@ def _of_person(facts: LimitFacts) -> Iterator[Restriction]:
 
 def describe_freeze_breach(facts: LimitFacts) -> str:
     """Invariant 33. Without a router, the share of the pods also changes when stable scales or loses a pod."""
-    canary, freeze, weight = facts.canary, facts.canary.freeze, facts.weight or 0.0
+    canary = facts.canary
+    freeze = facts.canary.freeze
+    weight = facts.weight or 0.0
     if freeze is None:
         return ""
     if freeze.is_stable_replaced:
@@ -109,7 +111,8 @@ def describe_freeze_breach(facts: LimitFacts) -> str:
 
 def _of_alerts(facts: LimitFacts) -> Iterator[Restriction]:
     """An alert that has outlived its rollback undoes no weight of a pipeline: a person can have found it wrong."""
-    canary, alerts = facts.canary, facts.canary.active_alert_pauses
+    canary = facts.canary
+    alerts = facts.canary.active_alert_pauses
     if not alerts:
         return
     names = ", ".join(f"{one.alertname} since {one.starts_at:%H:%M:%SZ}" for one in alerts)
@@ -166,7 +169,9 @@ def _of_probes(facts: LimitFacts) -> Iterator[Restriction]:
 
 
 def _of_checks(facts: LimitFacts) -> Iterator[Restriction]:
-    canary, profile, record = facts.canary, facts.profile, facts.record
+    canary = facts.canary
+    profile = facts.profile
+    record = facts.record
     if profile is None:
         return
     if asks_for_checks(canary) and canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}:
@@ -182,7 +187,9 @@ def _of_next_commit(facts: LimitFacts, profile: GateProfile) -> Iterator[Restric
 
     If the commit brings the stable version back, Flagger starts no analysis, and that version needs no checks.
     """
-    canary, workload, stable = facts.canary, facts.workload, facts.stable
+    canary = facts.canary
+    workload = facts.workload
+    stable = facts.stable
     is_stable_version = workload is not None and stable is not None and workload.has_version_of(stable)
     if profile.first_checks and not is_stable_version:
         detail = "a new version is deployed, and has not passed its checks yet"
@@ -191,7 +198,8 @@ def _of_next_commit(facts: LimitFacts, profile: GateProfile) -> Iterator[Restric
 
 def _of_results(facts: LimitFacts, profile: GateProfile) -> Iterator[Restriction]:
     """Opt-in rules reach a revision as soon as it has pods, so they stay closed until its first checks have passed."""
-    canary, record = facts.canary, facts.record
+    canary = facts.canary
+    record = facts.record
     checks, failed = (record.checks, find_failed_first_checks(record)) if record is not None else ((), set())
     restrict = functools.partial(Restriction, release=canary.release, ends="when the check passes", closes_gates=False)
     closes = not facts.weight or (record is not None and not all(copy.is_weights for copy in record.closed_rules))

@@ -49,7 +49,8 @@ def can_take_requests(canary: Canary, stable: Workload | None) -> bool:
 
 
 def _applies(restriction: Restriction, facts: LimitFacts) -> bool:
-    canary, cause = facts.canary, restriction.cause
+    canary = facts.canary
+    cause = restriction.cause
     if restriction.release != canary.release or (facts.dry_run and not cause.traits.in_dry_run):
         return False
     if canary.progress is not None and canary.progress.skips_steps:
@@ -63,7 +64,8 @@ def _find_kept_weight(facts: LimitFacts) -> float | None:
     The stored weight follows the routes down, or a version that has lost its requests could get them again. It stays
     while stable lacks the pods for the lower weight, so that a person can undo a step that overloads stable.
     """
-    present, stored = facts.weight, facts.canary.paused_weight
+    present = facts.weight
+    stored = facts.canary.paused_weight
     if facts.canary.has_controller or stored is None:
         return present
     if present is None or not exceeds(stored, present):

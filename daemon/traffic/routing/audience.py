@@ -54,11 +54,13 @@ def find_weights(route: Route, originals: Sequence[OriginalValue], names: Collec
 
     A rule with sessions also loses the canary's backend beside stable. That one returns with the weight 0.
     """
-    finder, by_rule = RuleFinder(route), dict[int, list[OriginalValue]]()
+    finder = RuleFinder(route)
+    by_rule = dict[int, list[OriginalValue]]()
     for original in originals:
         if original.field == BACKEND and (index := finder.find(original)) is not None:
             by_rule.setdefault(index, []).append(original)
     for index, replaced in by_rule.items():
-        rule, places = route.rules[index], {original.index for original in replaced}
+        rule = route.rules[index]
+        places = {original.index for original in replaced}
         if name_rule(route.ref, rule.path) in names and len(places) >= len(rule.backends):
             yield from replaced

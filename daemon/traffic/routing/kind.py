@@ -209,7 +209,8 @@ class RouteKind(Protocol):
 def rule_fields(rules: Iterable[Rule]) -> dict[str, Any]:
     """The fields of ``Route`` that depend on its rules. Rules above the size limit are omitted."""
     kept: list[Rule] = []
-    size, problem = 0, ""
+    size = 0
+    problem = ""
     for rule in rules:
         size += max(1, len(rule.backends) + len(rule.mirrors))
         if size > MAX_BACKENDS:
@@ -279,7 +280,9 @@ def describe_pending(name: str, condition: Mapping[str, Any], generation: int) -
     """
     if not condition:
         return f"{name} has not processed generation {generation}"
-    kind, observed, status = text(condition.get("type")), condition.get("observedGeneration"), condition.get("status")
+    kind = text(condition.get("type"))
+    observed = condition.get("observedGeneration")
+    status = condition.get("status")
     if observed is not None and (type(observed) is not int or observed < generation):
         applied = f"generation {observed}" if type(observed) is int else "an unknown generation"
         return f"{name} has not applied generation {generation}: its condition {kind} is for {applied}"
@@ -379,7 +382,8 @@ class BackendPatcher(abc.ABC):
 
     def _write_backend(self, entry: WeightedBackend, native: Mapping[str, Any]) -> None:
         """Changes the backend that the entry refers to."""
-        before, after = entry.native, select_fields(native, self.reference_fields)
+        before = entry.native
+        after = select_fields(native, self.reference_fields)
         for key in self.reference_fields:
             if key in before and key not in after:
                 self._builder.write("remove", f"{entry.pointer}/{key}")

@@ -48,9 +48,11 @@ def limit_weights(
     finder = RuleFinder(route)
     earlier = {finder.find(copy): copy for copy in stored if copy.is_weights and copy.route == route.ref}
     manifest = hash_manifest(route)
-    copies, targets = [], []
+    copies = []
+    targets = []
     for split in planner.find_splits(route, backends):
-        rule, present = route.rules[split.index], split.percent(split.weights)
+        rule = route.rules[split.index]
+        present = split.percent(split.weights)
         copy = earlier.get(split.index)
         if copy is not None and not _is_unchanged(copy, rule, split):
             copy = None
@@ -93,7 +95,8 @@ def _apply_limit(split: Split, owned: list[int], limit: float) -> list[int]:
 def _is_unchanged(copy: OriginalValue, rule: Rule, split: Split) -> bool:
     """Whether the owner has left the rule as Pullback has written it. An unreadable copy counts as outdated."""
     value = mapping(copy.value)
-    owned, percents = sequence(value.get("weights")), sequence(mapping(copy.replaced_with).get("percents"))
+    owned = sequence(value.get("weights"))
+    percents = sequence(mapping(copy.replaced_with).get("percents"))
     is_readable = len(owned) == len(split.weights) and all(type(weight) is int and weight >= 0 for weight in owned)
     if not is_readable or value.get("backends") != _name_backends(rule):
         return False

@@ -38,7 +38,8 @@ def find_withdrawn(route: Route, originals: Sequence[OriginalValue]) -> Iterator
     """The ``originals`` that the owner's last apply of this route no longer has."""
     if MANAGERS.keys() & route.writers:
         return  # Argo CD and Flux also apply the present value of a field that they ignore
-    finder, read_manifest = RuleFinder(route), functools.cache(lambda: _read_manifest(route))
+    finder = RuleFinder(route)
+    read_manifest = functools.cache(lambda: _read_manifest(route))
     for original in (original for original in originals if original.route == route.ref):
         index = finder.find(original)
         rule = None if index is None else route.rules[index]

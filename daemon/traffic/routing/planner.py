@@ -138,7 +138,8 @@ class Split:
 
 def find_splits(route: Route, backends: CanaryBackends) -> Iterator[Split]:
     for index in route.find_rules(backends.services):
-        roles, weights = _roles(route.rules[index], backends), _readable_weights(route.rules[index])
+        roles = _roles(route.rules[index], backends)
+        weights = _readable_weights(route.rules[index])
         if Role.CANARY in roles and Role.STABLE in roles and weights is not None:
             yield Split(index, roles, weights)
 
@@ -393,7 +394,8 @@ class RuleFinder:
 
     def find_anywhere(self, original: OriginalValue) -> int | None:
         """Also finds a rule without a name that the rules of another service have moved. Too uncertain for a write."""
-        match, unnamed = _written_values(original).get("match"), self._by_name.get((original.section, ""), ())
+        match = _written_values(original).get("match")
+        unnamed = self._by_name.get((original.section, ""), ())
         found = self.find(original)
         return next((one for one in unnamed if self._rules[one].match == match), None) if found is None else found
 

@@ -12,7 +12,8 @@ from daemon.model.service import ServiceSpec
 from daemon.traffic.routing.backends import role_of
 from daemon.util.parsing.lenient import mapping
 
-_MAX_RULES, _MAX_ENTRIES = 100, 8
+_MAX_RULES = 100
+_MAX_ENTRIES = 8
 
 
 def read_port(entry: WeightedBackend) -> int | str | None:
@@ -53,7 +54,8 @@ def _match_port(reference: int | str, canary: ServiceSpec | None, stable: Servic
     """The port of ``stable`` with the same name, else the same target, else the same number, else its only one."""
     if stable is None:
         return None
-    own, same = canary.find_port(reference) if canary else None, stable.find_port(reference)
+    own = canary.find_port(reference) if canary else None
+    same = stable.find_port(reference)
     ports = sorted(stable.ports, key=lambda one: one is not same)
     by_name = (one for one in ports if own and own.name and one.name == own.name)
     by_target = (one for one in ports if own and one.target == own.target)

@@ -70,7 +70,8 @@ class _Backlog:
 
     def step(self) -> object:
         """Runs one update until its next ``yield``, and returns that value. An update that fails is removed."""
-        running, self._running = self._running, None
+        running = self._running
+        self._running = None
         if running is None:
             (update, key), _ = self.waiting.popitem(last=False)
             running = update(key)
@@ -146,7 +147,8 @@ class UpdateQueue:
 
     def _run(self, namespace: str, backlogs: tuple[_Backlog, ...], seconds: float) -> None:
         """Runs at least one step. If updates fail, the others still run, and the first error is raised at the end."""
-        loop, failure = self._loop, None
+        loop = self._loop
+        failure = None
         end = loop.time() + seconds if loop else 0.0
         while backlog := next(filter(None, backlogs), None):
             try:

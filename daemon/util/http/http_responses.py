@@ -20,7 +20,8 @@ from daemon.util.parsing import formats
 
 DEFAULT_RETRY_SECONDS = 30.0
 """Pause after a 429 without a valid ``Retry-After``."""
-_MIN_RETRY_SECONDS, _MAX_RETRY_SECONDS = 1.0, 3600.0
+_MIN_RETRY_SECONDS = 1.0
+_MAX_RETRY_SECONDS = 3600.0
 
 _RETRYABLE_STATUSES = frozenset({408, 425})
 """Client errors after which the same request can succeed (RFC 9110 15.5.9, RFC 8470)."""

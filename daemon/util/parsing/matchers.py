@@ -93,7 +93,8 @@ def _parse_one(text: str, *, is_foreign: bool = False) -> Matcher:
     if head is None:
         raise ValueError(f"{text!r} is not a matcher; expected label, one of = != =~ !~, and a value, "
                          'as in severity="critical"')  # fmt: skip
-    label, value = _unquote(head["label"], text), _unquote(text[head.end() :].strip(), text)
+    label = _unquote(head["label"], text)
+    value = _unquote(text[head.end() :].strip(), text)
     try:
         return Matcher.build(label, head["operator"], value, is_foreign=is_foreign)
     except ValueError as error:

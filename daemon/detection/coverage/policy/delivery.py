@@ -29,7 +29,8 @@ class Delivery:
 def examine(delivery: Delivery, own_labels: Mapping[str, str], fix: str, *, is_given: bool) -> Link:
     """``is_given``: a team has given the canary to Pullback. Otherwise polling protects nothing, only a route does."""
     labels = {**delivery.external_labels, **own_labels}
-    name, match = labels["alertname"], delivery.polling.match
+    name = labels["alertname"]
+    match = delivery.polling.match
     if delivery.sends_alerts is False:
         return Link(False, "Prometheus sends its alerts to no Alertmanager", "set alerting.alertmanagers in Prometheus")
     if (rule := find_rule(delivery.policy, labels)) is None or rule.action is not AlertAction.ROLLBACK:

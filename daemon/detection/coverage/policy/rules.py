@@ -34,7 +34,8 @@ _OPERAND = "pullback_operand"
 _RATES = frozenset({"rate", "irate", "increase", "delta", "idelta"})
 """These functions need two samples in their window."""
 _LOOKBACK_SECONDS = 300.0
-_MAX_OPERANDS, _MAX_DEPTH = 60, 20
+_MAX_OPERANDS = 60
+_MAX_DEPTH = 20
 _OF_REQUESTS = re.compile(
     r"(?!kube_|container_|pullback_|flagger_|rollout_|scrape_).*(request|http|rpc|_rq|response|call|error|fail|exception)"
 )
@@ -69,11 +70,13 @@ class LoadedRules:
 
 
 def read_rules(groups: Sequence[RuleGroup], policy: tuple[PolicyRule, ...]) -> LoadedRules:
-    alerts, records = [], defaultdict[str, list[Rule]](list)
+    alerts = []
+    records = defaultdict[str, list[Rule]](list)
     failed: dict[int, str] = {}
     for number, group in enumerate(groups):
         for rule in group.rules:
-            name, query = rule.name, rule.query
+            name = rule.name
+            query = rule.query
             if rule.error is not None:
                 failed.setdefault(number, f"Prometheus cannot evaluate the rule {name}: {rule.error}")
                 query = ""
@@ -191,7 +194,8 @@ class RuleExamination:
         ]  # fmt: skip
 
     def _without_blind_spots(self, series: list[Series], scrape_configs: Sequence[Any]) -> list[Series]:
-        canary, labels = self._canary, [one for one, _ in series]
+        canary = self._canary
+        labels = [one for one, _ in series]
         if blind_spots.bypasses_waypoint(canary, labels):
             self.problems["requests from the gateway bypass the waypoint"] = None
             return [one for one in series if one[0].get("reporter") != "waypoint"]
@@ -214,7 +218,8 @@ class RuleExamination:
                 yield matchers
 
     def _names_another(self, labels: Mapping[str, str]) -> bool:
-        canary, names = self._canary, self._labels
+        canary = self._canary
+        names = self._labels
         own = {canary.ref.name, canary.workload, canary.stable_workload, *(name for _, name in canary.services)}
         namespaces = {canary.ref.namespace, canary.workload_namespace, *names.infrastructure_namespaces}
         return any(labels[one] not in namespaces for one in names.namespace if labels.get(one)) or any(

@@ -5,7 +5,8 @@ import math
 import statistics
 from collections.abc import Iterable, Sequence
 
-ACTING_SHARE, REPORTING_SHARE = 0.016, 0.004
+ACTING_SHARE = 0.016
+REPORTING_SHARE = 0.004
 """Of the time of a pod. The average answer takes longer than the fastest, so these leave room below 3%."""
 EXTRA_SHARE = 0.005
 """For the histograms of a sidecar, and for the application behind it."""
@@ -13,9 +14,11 @@ _GATEWAY_SHARE = 0.048
 """Of the time of each replica, which leaves room below 5%."""
 _MAX_UNCERTAIN_GATEWAY_SECONDS = 0.15
 """What Traefik needs for a page with 3,000 series."""
-_MIN_ANSWERS, _MAX_ANSWERS = 3, 10
+_MIN_ANSWERS = 3
+_MAX_ANSWERS = 10
 """The first answers of a process are slow, so they alone decide nothing."""
-_CERTAIN_ANSWERS, _MAX_UNCERTAIN_SECONDS = 5, 0.1
+_CERTAIN_ANSWERS = 5
+_MAX_UNCERTAIN_SECONDS = 0.1
 """One busy moment can delay all of the first answers. It must not cause a long pause."""
 _MIN_PAUSE_SECONDS = 0.2
 """No measurement follows sooner than this anyway."""

@@ -115,7 +115,8 @@ class Course:
         self, served: RequestCounters, seconds: float, baseline: Baseline, limits: DetectionLimits, share: float = 1.0
     ) -> Course:
         """``share``: the part of these requests that the new version has got."""
-        now, waited = self.seconds + seconds, self.idle_seconds + seconds
+        now = self.seconds + seconds
+        waited = self.idle_seconds + seconds
         accepted = served.requests - max(count_refused(served), served.rejected - served.abandoned)
         unrefused = self.unrefused + accepted
         # A scanner or a flood adds requests, so the earlier rate limits how many good answers are expected. But these
@@ -128,7 +129,8 @@ class Course:
         samples = {name: one for name, one in _find_samples(baseline).items() if name in in_use}
         endpoints = tuple(one.scale_to(_TIMES * expected) for one in samples.values())
         past = scale_counters(baseline.stable, _TIMES * expected / baseline.stable.requests, endpoints)
-        rules, mild_seconds = build_rules(limits, _REPLACEMENT_SECONDS), _MILD_SECONDS if share == 1 else 0.0
+        rules = build_rules(limits, _REPLACEMENT_SECONDS)
+        mild_seconds = _MILD_SECONDS if share == 1 else 0.0
         rules = {
             harm: rule._replace(seconds=max(rule.seconds, baseline.start_seconds), mild_seconds=mild_seconds)
             for harm, rule in rules.items()
@@ -136,7 +138,8 @@ class Course:
         sample_size = baseline.stable.requests if baseline.stable.requests < _AMPLE_REQUESTS else math.inf
         if 0 < share < 1 and self.harms.total.name_status(Harm.FAILED) in NO_ANSWER:
             # Both versions run, so the counters of their pods compare the other failures.
-            served, past = with_only_closed(served), with_only_closed(past)
+            served = with_only_closed(served)
+            past = with_only_closed(past)
             rules[Harm.FAILED] = rules[Harm.FAILED]._replace(share=share)
             # Closed connections are no usual errors, and nothing else shows them. A small baseline would hide them.
             sample_size = math.inf
@@ -179,7 +182,8 @@ def _undilute(served: RequestCounters, usual: RequestCounters, share: float) -> 
     """
     if not 0 < share < 1:
         return served
-    share, limit = max(share, _LEAST_SHARE), symptoms.far_slower_than(usual)
+    share = max(share, _LEAST_SHARE)
+    limit = symptoms.far_slower_than(usual)
     if rate(symptoms.count_slower(served, limit)) < rate(symptoms.count_slower(usual, limit)) + share / 2:
         return served
     expected = symptoms.mean_seconds(usual) * count_timed(served)

@@ -74,7 +74,8 @@ def is_final(history: PodHistory, serving: ServingPods, now: float, *, struck_at
 
     ``struck_at`` is the time of the last strike, by the clock of ``now``.
     """
-    seen, (crashes, _) = history.latest, history.crashes
+    seen = history.latest
+    (crashes, _) = history.crashes
     if not crashes.times or not seen.is_stable_well or any(pod.crashes for pod in seen.stable):
         return False
 

@@ -276,7 +276,8 @@ def _have_most_crashed(history: PodHistory, now: float) -> bool:
 
 
 def _find_unready_fault(history: PodHistory, now: float) -> str:
-    pods, known = history.latest.canary, history.readiness.values()
+    pods = history.latest.canary
+    known = history.readiness.values()
 
     def has_lasted(since: float | None, seconds: float) -> bool:
         return since is not None and now - max(since, history.stable_unwell_at) >= seconds
@@ -301,7 +302,8 @@ def _find_unready_fault(history: PodHistory, now: float) -> str:
 
 def _describe_unready(history: PodHistory) -> str:
     """Empty unless a larger part of the canary's pods has become unready than of stable's."""
-    canary, stable = history.latest.canary, history.latest.stable
+    canary = history.latest.canary
+    stable = history.latest.stable
     new = sum(one.unready_since is not None for one in history.readiness.values())
     old = sum(not pod.is_ready for pod in stable)
     if new * len(stable) <= old * len(canary):

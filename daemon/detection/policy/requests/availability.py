@@ -14,11 +14,14 @@ from daemon.util.parsing.formats import describe_duration
 # alone is therefore no fault, and neither is a canary that no sticky client reaches.
 # Only the requests in progress show a hang.
 
-_OF_WEIGHT, _OF_EARLIER = 0.02, 0.25
+_OF_WEIGHT = 0.02
+_OF_EARLIER = 0.25
 _MEMORY_SECONDS = 30.0
-_SUSPECTED_SECONDS, _CONFIRMED_SECONDS = 1.0, 11.0
+_SUSPECTED_SECONDS = 1.0
+_CONFIRMED_SECONDS = 11.0
 """The second is longer than a stall of a pod, and than the time in which proxies learn a new weight."""
-_SUSPECTED_REQUESTS, _CONFIRMED_REQUESTS = 20, 100
+_SUSPECTED_REQUESTS = 20
+_CONFIRMED_REQUESTS = 100
 _MIN_RATE = 1.0
 """Missing requests per second. Health checks of load balancers, which only reach stable, can explain fewer."""
 _SIGNIFICANT = 3.0
@@ -58,7 +61,8 @@ class Completions:
         if weight < self.weight:
             return Completions(weight=weight)
         new = _Period(seconds, canary, stable, stable * weight / (100 - weight))
-        gap, latest = self.gap.add(new), self.latest.add(new, math.exp(-min(stable, new.expected) / _LATEST_REQUESTS))
+        gap = self.gap.add(new)
+        latest = self.latest.add(new, math.exp(-min(stable, new.expected) / _LATEST_REQUESTS))
         if gap.canary < self._usual(gap) * (_OF_EARLIER if self._has_served else _OF_WEIGHT):
             return Completions(self.earlier, gap, weight, latest)
         return Completions(self.earlier.add(gap, math.exp(-gap.seconds / _MEMORY_SECONDS)), _Period(), weight, latest)
@@ -102,7 +106,8 @@ class Completions:
 
     def is_above(self, share: float) -> bool:
         """Whether the latest requests show that the canary completes more than this part of those of its weight."""
-        latest, least = self.latest, share * self.latest.expected
+        latest = self.latest
+        least = share * self.latest.expected
         by_weight = (latest.stable + least) * _EXACT, least * _EXACT
         return persistence.log_ratio((latest.stable + latest.canary, latest.canary), by_weight) >= _SIGNIFICANT
 
@@ -116,7 +121,9 @@ class Completions:
 
 _IDLE_REQUESTS = 2
 """In progress in a pod without users: a probe, and the read of its metrics."""
-_MIN_WAITING, _TIMES_STABLE_WAITING, _HANGING_SECONDS = 3, 2.0, 10.0
+_MIN_WAITING = 3
+_TIMES_STABLE_WAITING = 2.0
+_HANGING_SECONDS = 10.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -149,7 +156,8 @@ class Backlog:
 # -- crashes
 
 _LOOP_CRASHES = 2
-_CRASH_MEMORY_SECONDS, _CRASH_SUSPECTED_SECONDS = 600.0, 60.0
+_CRASH_MEMORY_SECONDS = 600.0
+_CRASH_SUSPECTED_SECONDS = 60.0
 _MAX_CRASHES = 100
 _TIMES_STABLE = 4.0
 
@@ -163,7 +171,8 @@ class Crashes:
 
     def observe(self, pods: Sequence[MeasuredPod], now: float) -> Crashes:
         """Crashes before a pod is first seen count only if it is still down."""
-        known, times = {pod.name: pod.crashes for pod in self.pods}, {}
+        known = {pod.name: pod.crashes for pod in self.pods}
+        times = {}
         for pod in pods:
             new = pod.crashes - known.get(pod.name, max(0, pod.crashes - _LOOP_CRASHES * pod.is_down))
             recent = [at for at in self.times.get(pod.name, ()) if now - at < _CRASH_MEMORY_SECONDS]

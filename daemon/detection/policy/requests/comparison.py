@@ -206,7 +206,8 @@ def add_interval(
     Pods can be read less often than gateways. Then most intervals have no pods, and ``pod_seconds`` is the time that
     their counters cover.
     """
-    of_pods, now = (_total(canary), _total(stable)), before.seconds + seconds
+    of_pods = (_total(canary), _total(stable))
+    now = before.seconds + seconds
     if canary and stable and limits.min_share:
         before, of_pods = _add_given_up(before, of_pods, pod_seconds or seconds)
     uncounted, gateway = _add_uncounted(before, of_pods[0], gateway, seconds, split if limits.min_share else None)
@@ -304,13 +305,12 @@ def _add_answers(
         return dataclasses.replace(before, completions=Completions(), lost_pods=LostPods(), silence=Silence())
     if not (before.is_by_gateway or all(read)):
         return before
-    new, old = (
-        max(0.0, sums[0].requests - sums[0].abandoned),
-        max(0.0, sums[1].requests - sums[1].abandoned - sums[1].bypassed),
-    )
+    new = max(0.0, sums[0].requests - sums[0].abandoned)
+    old = max(0.0, sums[1].requests - sums[1].abandoned - sums[1].bypassed)
     lost_pods = before.lost_pods.add(split, read[0], (new, old), seconds)
     scales = (1.0, 1.0) if before.is_by_gateway else (split.canary_pods / read[0], split.stable_pods / read[1])
-    completions, silence = Completions(), Silence()
+    completions = Completions()
+    silence = Silence()
     # A gateway that has never counted a canary without known pods may use another name for it.
     if (
         split.weight < 100
@@ -417,7 +417,8 @@ def _add_pods(
     so_far = dict(before.served_by_pod)
     so_far |= {pod.pod: so_far.get(pod.pod, 0.0) + pod.counters.requests for pod in canary}
     canary = [_with_age(pod, so_far[pod.pod]) for pod in canary]
-    backlog, failed = before.backlog.add(canary, stable, seconds), failures_by_location(canary, stable)
+    backlog = before.backlog.add(canary, stable, seconds)
+    failed = failures_by_location(canary, stable)
     failures = before.failures.add(
         failed, _failures(stable), seconds, _failure_allowance(canary, limits), _threshold(limits, _FAILURES_PART)
     )
@@ -483,11 +484,13 @@ def _add_gateway(
     if gateway is None:
         return before
     new, old = (_with_hung_as_failed(one, before, limits) for one in (gateway.canary, gateway.stable))
-    canary, stable = [PodInterval("", new, gateway.seconds_serving)], [PodInterval("", old)]
+    canary = [PodInterval("", new, gateway.seconds_serving)]
+    stable = [PodInterval("", old)]
     allowance = _failure_allowance(canary, limits, _burst_seconds(before.lost_pods, gateway))
     has_retries = not _are_connections_lost(before.loads[0], before.counted[0])
     allowance = dataclasses.replace(allowance, has_retries=has_retries)
-    sums, threshold = (gateway.canary, gateway.stable), _threshold(limits, _GATEWAY_PART)
+    sums = (gateway.canary, gateway.stable)
+    threshold = _threshold(limits, _GATEWAY_PART)
     unanswered = before.unanswered.add_sent(sums, before.counted[1].mean, before.seconds)
     are_closed = not has_retries and before.gateway_harms.total.name_status(Harm.FAILED) in NO_ANSWER
     if are_closed and not has_stable_trouble(before):
@@ -666,7 +669,8 @@ def _find_silence(comparison: Comparison) -> Sign | None:
 def _find_hangs(comparison: Comparison, limits: DetectionLimits) -> Iterator[Sign]:
     if _may_be_unreached(comparison):
         return
-    completions, backlog = comparison.completions, comparison.backlog
+    completions = comparison.completions
+    backlog = comparison.backlog
     if silence := _find_silence(comparison):
         yield silence._replace(level=Level.CLEAR) if _is_slow_start(comparison, limits) else silence
     if backlog.shows_hang(completions, _usual_seconds(comparison), limits.min_share):
@@ -684,7 +688,8 @@ def _find_slowness(comparison: Comparison, limits: DetectionLimits) -> Iterator[
         if (text := source.describe()) and not comparison.harms.is_slow_by_intent(limits):
             is_harm = source.is_extreme(limits, is_overloaded=bool(recent_load.describe_overload(*comparison.loads)))
             if source.has_become_slow(limits) and not _can_warm_up(comparison, limits):
-                is_harm, text = True, f"{text}; it was fast at first, so this is no warm-up"
+                is_harm = True
+                text = f"{text}; it was fast at first, so this is no warm-up"
             elif is_harm:
                 text += "; the canary does not improve"
             level, rule = (Level.LASTING, RuleName.EXTREMELY_SLOW) if is_harm else (Level.DIFFERENT, RuleName.SLOWER)

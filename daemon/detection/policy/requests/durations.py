@@ -11,7 +11,8 @@ from daemon.model.measurements import RequestCounters
 MAX_SLOWDOWN = 1.2
 """A canary can take this many times as long as stable, and still pass a check."""
 
-_HARMFUL_SECONDS, _TIMES_USUAL = 2.5, 5.0
+_HARMFUL_SECONDS = 2.5
+_TIMES_USUAL = 5.0
 _MIN_SHARE = 1e-5
 _SIGNIFICANT = 3.0
 _NORMAL = statistics.NormalDist()
@@ -24,7 +25,9 @@ def count_slow_answers(counters: RequestCounters, usual_seconds: float, *, at_mo
     """The timed requests, and a lower or upper bound of those that took so long that they harm a user."""
     limit = max(_HARMFUL_SECONDS, _TIMES_USUAL * usual_seconds)
     buckets = counters.buckets or ((math.inf, counters.requests if counters.duration else 0.0),)
-    timed, fast, fast_seconds = buckets[-1][1], 0.0, 0.0
+    timed = buckets[-1][1]
+    fast = 0.0
+    fast_seconds = 0.0
     for bound, count in buckets:
         if bound <= limit:
             fast, fast_seconds = count, fast_seconds + (count - fast) * bound
@@ -49,7 +52,8 @@ def allowed_excess(shares: Shares, limit: float) -> float:
 
 def find_slow_limit(canary: RequestCounters, stable: RequestCounters, tolerance: float) -> float | None:
     """A limit that significantly more requests exceed on the canary, beyond ``MAX_SLOWDOWN`` and the ``tolerance``."""
-    new, old = dict(canary.buckets), dict(stable.buckets)
+    new = dict(canary.buckets)
+    old = dict(stable.buckets)
     if not new.get(math.inf) or not old.get(math.inf):
         return None
     shares = {limit: 1 - count / old[math.inf] for limit, count in old.items() if 0 < limit < math.inf}

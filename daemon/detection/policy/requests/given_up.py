@@ -30,7 +30,8 @@ class GivenUp(NamedTuple):
             return GivenUp(), served
         kept = math.exp(-seconds / _MEMORY_SECONDS)
         begun = self.begun * kept + max(0.0, served.requests + served.unanswered)
-        covered, waiting = self.seconds * kept + seconds, max(0.0, self.waiting + served.unanswered)
+        covered = self.seconds * kept + seconds
+        waiting = max(0.0, self.waiting + served.unanswered)
         under_way = _FEW + begun / covered * (_PATIENCE_SECONDS + _TIMES_USUAL * usual_seconds)
         new = math.floor(max(0.0, min(waiting - under_way, served.unanswered)))
         given_up = RequestCounters(new, rejected=new, other_rejected=new, abandoned=new, statuses=((GIVEN_UP, new),))

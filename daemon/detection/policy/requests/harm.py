@@ -153,9 +153,11 @@ class _Scope:
     watches: Mapping[Harm, Watch] = dataclasses.field(default_factory=dict)
 
     def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> _Scope:
-        all_stable, watches = self.stable.add(_narrow(stable)), {}
+        all_stable = self.stable.add(_narrow(stable))
+        watches = {}
         usual = all_stable.duration / (all_stable.requests or math.inf)
-        new, old = tally_harms(canary, usual, is_stable=False), tally_harms(stable, usual, is_stable=True)
+        new = tally_harms(canary, usual, is_stable=False)
+        old = tally_harms(stable, usual, is_stable=True)
         new[Harm.SLOW] = new[Harm.SLOW][0], min(new[Harm.SLOW][1], context.most_slow)
         for harm, rule in rules.items():
             if harm in self.watches or new[harm][1] or old[harm][1]:
@@ -215,7 +217,8 @@ class Harms:
 
     def restart(self, unanswered: Iterable[str] = ()) -> Harms:
         """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
-        stable, before = self.total.stable, self.total.find_watch(Harm.FAILED)
+        stable = self.total.stable
+        before = self.total.find_watch(Harm.FAILED)
         total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed), refuting=before.refuting)})
         harmful = {name for name, one in self.endpoints.items() if one.has_repeated_harm}
         denials = self.denials.restart(stable.requests, stable.statuses)
@@ -238,7 +241,8 @@ class Harms:
         seen = self.total.canary.requests + canary.requests, self.total.stable.requests + stable.requests
         context = context._replace(ratio=min(context.ratio, seen[0] / max(1.0, seen[1])))
         new, old = ({one.name: one for one in version.endpoints} for version in (canary, stable))
-        known, unmatched = dict(self.endpoints), (_find_unmatched(canary), _find_unmatched(stable))
+        known = dict(self.endpoints)
+        unmatched = (_find_unmatched(canary), _find_unmatched(stable))
         all_unmatched = self.unmatched[0] + unmatched[0].requests, self.unmatched[1] + unmatched[1].requests
         if all_unmatched[0] > 0:
             lost = self._find_lost_routes((seen[0], all_unmatched[0]), (seen[1], all_unmatched[1]), context.ratio)
@@ -248,7 +252,8 @@ class Harms:
         # All endpoints share one probability of a false alarm.
         shared = context._replace(needed=context.needed + math.log(len(known) or 1), most_slow=most_slow)
         for name in new | old:
-            served, baseline = _widen(new.get(name, _NO_REQUESTS)), _widen(old.get(name, _NO_REQUESTS))
+            served = _widen(new.get(name, _NO_REQUESTS))
+            baseline = _widen(old.get(name, _NO_REQUESTS))
             is_real = name in self.untested or any(count_refused(one) < one.requests for one in (served, baseline))
             if name not in known and served.failed and len(known) >= MAX_ENDPOINTS:
                 del known[min(reversed(known), key=lambda one: known[one].count_harmed(Harm.FAILED))]
@@ -269,7 +274,8 @@ class Harms:
         without requests is lost only if the canary has clearly more of these refusals, about as many as it lacks.
         """
         lost = {name for name, scope in self.endpoints.items() if scope.is_missing}
-        of_refusals, surplus = log_ratio(canary, stable), canary[1] - rate(stable) * canary[0]
+        of_refusals = log_ratio(canary, stable)
+        surplus = canary[1] - rate(stable) * canary[0]
         if of_refusals < _MORE_UNMATCHED:
             return lost
         on_stable = {

@@ -12,28 +12,38 @@ from daemon.detection.policy.requests.outcomes import Peak
 from daemon.detection.policy.requests.persistence import Tally, log_ratio, total
 
 _NONE: Tally = (0.0, 0.0)
-ATTEMPT_SECONDS, _ATTEMPT_REQUESTS = 3.5, 4
+ATTEMPT_SECONDS = 3.5
+_ATTEMPT_REQUESTS = 4
 """So many failures within this time can be one request and its retries."""
 _MIN_HARMED = 3
 _MIN_SECONDS = 1.0
 """For clear evidence. A shared outage can reach the canary this much earlier than stable."""
 _MIN_EXCESS = 0.03
 """Smaller differences are left to the sequential test."""
-_SEVERE_SHARE, _SEVERE_REQUESTS = 0.1, 10
+_SEVERE_SHARE = 0.1
+_SEVERE_REQUESTS = 10
 """Harm to a smaller share of the requests, or to fewer, is mild."""
-_REFUTING_GAPS, _MIN_REFUTING = 5, 25
+_REFUTING_GAPS = 5
+_MIN_REFUTING = 25
 """A run ends when this many of its harmed requests are overdue, and after no fewer good answers than this."""
-_MIN_STABLE_ANSWERS, _EARLIER_PER_ANSWER = 3, 4
+_MIN_STABLE_ANSWERS = 3
+_EARLIER_PER_ANSWER = 4
 """Only good answers during the run show that stable has no outage. Each of them lets some earlier requests count."""
-_RECOVERY_SECONDS, _TIMES_PEAK = 20.0, 3.0
+_RECOVERY_SECONDS = 20.0
+_TIMES_PEAK = 3.0
 """For this time, the canary may have a multiple of the harm that stable had shortly before."""
-_SUSPECTED, _CLEAR, _CLEAR_AGAIN = 5.5, 7.0, 4.5
+_SUSPECTED = 5.5
+_CLEAR = 7.0
+_CLEAR_AGAIN = 4.5
 """Log-likelihood ratios. The last one applies to the first requests after a strike."""
-_FIRST_SECONDS, _FIRST_REQUESTS = 5.0, 30
+_FIRST_SECONDS = 5.0
+_FIRST_REQUESTS = 30
 _SHARE_BY_CHANCE = 1.5
 _FEW_REQUESTS = 100
 """With fewer on stable, half of ``Rule.times`` applies. The likelihood ratio already allows for an uncertain rate."""
-_USUAL_RATE, _UNLIKELY, _EXACT = 0.02, 0.1, 1e6
+_USUAL_RATE = 0.02
+_UNLIKELY = 0.1
+_EXACT = 1e6
 _HOLD_SECONDS_PER_ATTEMPT = 60.0
 """How long a suspicion waits for the next request."""
 
@@ -152,7 +162,8 @@ class Watch:
     """After a strike for harm that no retries explain: until so many good answers, new harm is the same one."""
 
     def add(self, canary: Tally, stable: Tally, rule: Rule, context: Context) -> Watch:
-        now, run = context.now, self.run
+        now = context.now
+        run = self.run
         if run is not None or canary[1]:
             earlier = self.canary[0] if self.canary[0] > self.refuting else 0.0
             run = (run or Run(now, earlier)).add(canary, stable, now)
@@ -178,7 +189,8 @@ class Watch:
         return self.canary[1] >= _MIN_HARMED and strength >= _CLEAR
 
     def weigh(self, run: Run, rule: Rule, context: Context) -> Level | None:
-        good, harmed = run.canary[0] - run.canary[1], run.canary[1]
+        good = run.canary[0] - run.canary[1]
+        harmed = run.canary[1]
         good_on_stable = run.stable[0] - run.stable[1]
         if rule.least:
             # Only refusals that replace good answers are harm. Those of a scanner come in addition.
@@ -186,7 +198,8 @@ class Watch:
         if harmed <= 0:
             return None
         attempts = max(run.bursts, math.ceil(harmed / _ATTEMPT_REQUESTS)) if rule.has_retries else harmed
-        seen, without_retries = (good + harmed, harmed), ((good + harmed) * attempts / harmed, attempts)
+        seen = (good + harmed, harmed)
+        without_retries = ((good + harmed) * attempts / harmed, attempts)
         allowed = self._allowed_rate(run, rule)
         requests = min(self.stable[0], run.stable[0] + _EARLIER_PER_ANSWER * good_on_stable, context.sample_size)
 

@@ -6,7 +6,8 @@ import math
 from daemon.model.measurements import TrafficSplit
 
 _RECENT_SECONDS = 30.0
-_MIN_EXPECTED, _MAX_ANSWERED = 15.0, 0.75
+_MIN_EXPECTED = 15.0
+_MAX_ANSWERED = 0.75
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

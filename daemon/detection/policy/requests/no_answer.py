@@ -41,11 +41,13 @@ class NoAnswer:
 
     def add(self, reading: Reading, share: float) -> NoAnswer:
         if reading.canary is not None:
-            sent, lost = reading.canary.requests, _count_lost(reading.canary)
+            sent = reading.canary.requests
+            lost = _count_lost(reading.canary)
             if sent > lost:
                 return NoAnswer(has_answered=True)
         elif self.knows_pods:
-            sent, lost = share * reading.stable.requests, _count_lost(reading.stable)
+            sent = share * reading.stable.requests
+            lost = _count_lost(reading.stable)
         else:
             return self
         knows_pods = self.knows_pods or (reading.source is Source.PODS and reading.stable.requests > 0)

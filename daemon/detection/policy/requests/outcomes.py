@@ -11,23 +11,28 @@ from daemon.detection.policy.requests import persistence, sequential
 from daemon.detection.policy.requests.persistence import Allowance, Difference, Step, Tallies, Tally
 from daemon.detection.policy.requests.sequential import NO_REQUESTS, Counts, SequentialTest
 
-MAX_PART, _MAX_PART_PER_SECOND = 0.28, 0.68
+MAX_PART = 0.28
+_MAX_PART_PER_SECOND = 0.68
 """The highest growth of the logarithm of the evidence in one interval and per second, as a part of the growth that
 leads to a finding. Failures in one second are often dependent, so a burst of one second does not decide."""
 _FEW = 4
 """So many bad requests among many good ones are no burst, and can count more."""
-_FIRST_EVIDENCE, _MAX_EVIDENCE = 0.05, 1000.0
+_FIRST_EVIDENCE = 0.05
+_MAX_EVIDENCE = 1000.0
 """As multiples of the threshold. The upper limit lets the evidence of a burst fade."""
 _WINDOWS_PENALTY = 1.5
 """Added to the log-likelihood ratio that confirms a difference, because several windows are tried."""
 _SUSPECTED_SECONDS = 15.0
 """How long a suspicion lasts after its last evidence."""
-_REVIEW_PART, _MAX_REVIEW_SECONDS = 0.05, 3.0
+_REVIEW_PART = 0.05
+_MAX_REVIEW_SECONDS = 3.0
 """A difference is examined again after this part of its duration."""
 _BLOCK_SECONDS = 3.0
 _CLUSTER_MEMORY = 0.98
-_BURST_REQUESTS, _BURST_RATE = 20, 0.2
-_RECENT_SECONDS, _PEAK_SECONDS = 2.0, 15.0
+_BURST_REQUESTS = 20
+_BURST_RATE = 0.2
+_RECENT_SECONDS = 2.0
+_PEAK_SECONDS = 15.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,7 +55,9 @@ class _Clusters:
         if self.seconds + seconds < _BLOCK_SECONDS:
             return _Clusters(self.previous, block, self.seconds + seconds, self.sizes, self.blocks, self.has_bursts)
         tallies = (*self.previous, *block.values())
-        size, sizes, blocks = persistence.cluster_size(tallies), self.sizes, self.blocks
+        size = persistence.cluster_size(tallies)
+        sizes = self.sizes
+        blocks = self.blocks
         has_burst = any(bad >= max(_BURST_REQUESTS, _BURST_RATE * requests) for requests, bad in tallies)
         has_burst = has_burst and (size or 0.0) > persistence.MAX_CLUSTER
         if size is not None and not has_burst:
@@ -68,7 +75,8 @@ class Peak:
 
     def add(self, stable: Tally, seconds: float) -> Peak:
         kept = math.exp(-seconds / _RECENT_SECONDS)
-        requests, bad = self.recent[0] * kept + stable[0], self.recent[1] * kept + stable[1]
+        requests = self.recent[0] * kept + stable[0]
+        bad = self.recent[1] * kept + stable[1]
         at_least = (bad - 1.5 * math.sqrt(bad)) / requests if requests else 0.0
         return Peak((requests, bad), max(at_least, self.rate * math.exp(-seconds / _PEAK_SECONDS)))
 
@@ -93,10 +101,12 @@ class OutcomeTest:
         self, canary: Tallies, stable: Tallies, seconds: float, allowance: Allowance, threshold: float
     ) -> OutcomeTest:
         """Adds one interval. ``threshold``: the evidence that a confirmation needs."""
-        served, baseline = persistence.total(canary.values()), persistence.total(stable.values())
+        served = persistence.total(canary.values())
+        baseline = persistence.total(stable.values())
         counts = Counts(round(served[0]), round(served[1]), round(baseline[0]), round(baseline[1]))
         evidence, rise = self._update(counts, seconds, allowance.tolerance, threshold)
-        peak, steps = self.peak.add(baseline, seconds), self.steps if rise > 0 else ()
+        peak = self.peak.add(baseline, seconds)
+        steps = self.steps if rise > 0 else ()
         if rise > 0 and counts.stable:
             rate = baseline[1] / baseline[0] + allowance.warm_up
             steps = persistence.append(steps, Step(seconds, canary, stable, rate, peak.rate))

@@ -30,16 +30,22 @@ MIN_CLUSTER = 1.8
 
 _MAX_STEPS = 60
 _SHORTEST_WINDOW = 6
-_SUSPECTED, _REMAINS, _REMAINS_ALONE, _IS_BURST = 4.0, 2.5, 5.0, 6.0
+_SUSPECTED = 4.0
+_REMAINS = 2.5
+_REMAINS_ALONE = 5.0
+_IS_BURST = 6.0
 """Logarithms of likelihood ratios. ``_REMAINS_ALONE`` applies if no second pod can confirm a difference."""
 _COMPARABLE = 0.25
 """A part of a window confirms a difference if it has this fraction of it."""
-_MAX_BURSTS, _SECONDS_PER_BURST = 3, 100.0
+_MAX_BURSTS = 3
+_SECONDS_PER_BURST = 100.0
 _RECOVERY_SECONDS = 15.0
 """How long the canary can need longer than stable to recover from a shared outage."""
-_OUTAGE_RATE, _OUTAGE_PART = 0.04, 1 / 3
+_OUTAGE_RATE = 0.04
+_OUTAGE_PART = 1 / 3
 """Stable had an outage if this fraction of its requests was bad, or this part of the canary's fraction."""
-_RETRIED_REQUESTS, _RETRY_SECONDS = 4, 6.0
+_RETRIED_REQUESTS = 4
+_RETRY_SECONDS = 6.0
 """One request with its usual retries, and the time in which they come."""
 _MIN_BLOCKS = 3
 _DEVIATIONS = 4.0
@@ -108,7 +114,8 @@ def append(steps: tuple[Step, ...], new: Step) -> tuple[Step, ...]:
     """Keeps the number of steps bounded: the older a step is, the longer it can be."""
     if len(steps) < _MAX_STEPS:
         return (*steps, new)
-    age, costs = 0.0, []
+    age = 0.0
+    costs = []
     for index in reversed(range(len(steps) - 1)):
         age += steps[index + 1].seconds
         costs.append(((steps[index].seconds + steps[index + 1].seconds) / age, index))
@@ -219,12 +226,15 @@ class _Window:
         """The size of the canary's clusters in blocks of this length."""
         if self._sum.seconds < _MIN_BLOCKS * seconds:
             return 1.0
-        tallies, first, length = list[Tally](), 0, 0.0
+        tallies = list[Tally]()
+        first = 0
+        length = 0.0
         for end, step in enumerate(self._steps, 1):
             length += step.seconds
             if length >= seconds or end == len(self._steps):
                 tallies += merge(one.canary for one in self._steps[first:end]).values()
-                first, length = end, 0.0
+                first = end
+                length = 0.0
         return cluster_size(tallies) or 1.0
 
     def goes_on(self) -> bool:
@@ -233,9 +243,11 @@ class _Window:
 
     def remains_without_bursts(self) -> bool:
         """Leaves out the worst seconds of one pod, and then further ones that stand out from the rest."""
-        seconds, is_shared = self._allowance.burst_seconds, self._allowance.is_burst_shared
+        seconds = self._allowance.burst_seconds
+        is_shared = self._allowance.is_burst_shared
         if self._sum.peak >= min(_OUTAGE_RATE, _OUTAGE_PART * self._canary[1] / self._canary[0]):
-            seconds, is_shared = max(seconds, _RECOVERY_SECONDS), True
+            seconds = max(seconds, _RECOVERY_SECONDS)
+            is_shared = True
         steps = list(self._steps)
         if is_shared:
             steps = [step._replace(canary={"": total(step.canary.values())}) for step in steps]
@@ -264,7 +276,8 @@ class _Window:
 
     def _spread(self) -> float:
         """By how much the canary can differ from stable only because it has other pods."""
-        pods, rate = self._sum.stable, self._stable[1] / self._stable[0]
+        pods = self._sum.stable
+        rate = self._stable[1] / self._stable[0]
         beyond_chance = max(0.0, (cluster_size(pods.values()) or 1.0) - MIN_CLUSTER)
         variance = beyond_chance * rate * (1 - rate) * len(pods) / self._stable[0]
         spread = _DEVIATIONS * math.sqrt(variance * (1 / max(1, len(self._sum.canary)) + 1 / len(pods)))
@@ -276,7 +289,9 @@ def _remove_worst_burst(steps: Sequence[Step], seconds: float) -> list[Step]:
     """A burst of ``seconds`` can begin at the end of one step, and end at the beginning of another."""
     worst = (0.0, "", 0, 0)
     for pod in {pod for step in steps for pod in step.canary}:
-        first, excess, inner = 0, 0.0, 0.0
+        first = 0
+        excess = 0.0
+        inner = 0.0
         excesses = [bad - count * step.rate for step in steps for count, bad in (step.canary.get(pod, (0, 0)),)]
         for last, new in enumerate(excesses):
             excess += new

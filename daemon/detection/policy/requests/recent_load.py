@@ -10,7 +10,8 @@ from daemon.model.measurements import NO_COUNTERS, RequestCounters
 _OVERLOAD = 1.3
 """A canary pod with this many times the requests of a stable pod can be slow only because of them."""
 _SAME_MEAN = 0.1
-_MOST, _BY_CHANCE = 0.6, 0.01
+_MOST = 0.6
+_BY_CHANCE = 0.01
 MEMORY_SECONDS = 10.0
 
 ByPod = tuple[tuple[str, float], ...]
@@ -79,7 +80,8 @@ def describe_overload(canary: Load, stable: Load) -> str:
 
 
 def add_by_pod(before: ByPod, new: Mapping[str, float], seconds: float) -> ByPod:
-    earlier, kept = dict(before), math.exp(-seconds / MEMORY_SECONDS)
+    earlier = dict(before)
+    kept = math.exp(-seconds / MEMORY_SECONDS)
     return tuple((pod, earlier.get(pod, 0.0) * kept + count) for pod, count in new.items())
 
 
@@ -88,7 +90,8 @@ def is_one_pod(by_pod: ByPod) -> bool:
     total = sum(count for _, count in by_pod)
     if len(by_pod) < 2 or not total:
         return False
-    share, expected = max(count for _, count in by_pod) / total, 1 / len(by_pod)
+    share = max(count for _, count in by_pod) / total
+    expected = 1 / len(by_pod)
     if share < max(_MOST, expected):
         return False
     # The Chernoff bound for independent failures that reach every pod with the same probability.

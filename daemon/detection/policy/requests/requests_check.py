@@ -10,7 +10,8 @@ from daemon.detection.policy.requests.sequential import NO_REQUESTS, Counts, Seq
 from daemon.model.gate import CheckResult, CheckState
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, add_up
 
-_TIMES_MEAN, _MIN_MEAN_SECONDS = 2.0, 0.005
+_TIMES_MEAN = 2.0
+_MIN_MEAN_SECONDS = 0.005
 """A check does not pass if requests take so many times as long on average, and so much longer."""
 _MIN_TIMED = 0.25
 """The part of the requests that must be in the histogram. Envoy adds them only every 5 seconds."""
@@ -25,7 +26,8 @@ def find_doubt(comparison: Comparison, limits: DetectionLimits) -> str:
     """Why few failures do not show that the canary is healthy, even without a suspicion. Empty if they do."""
     if unclear := describe_unclear(comparison):
         return unclear
-    completions, (canary, stable) = comparison.completions, comparison.loads
+    completions = comparison.completions
+    (canary, stable) = comparison.loads
     is_unproved = completions.latest.expected >= _MIN_EXPECTED and not completions.is_above(limits.min_share)
     if is_unproved or completions.is_below(limits.min_share):
         return f"{completions.describe()}; if stable has other clients, lower detection.min_share"

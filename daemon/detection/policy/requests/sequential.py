@@ -34,7 +34,8 @@ _LATER_STAKES = (0.15, 0.2, 0.45, 0.2)
 NOT_WORSE = (None,)
 """The alternative of the reverse test: the canary fails as often as stable."""
 
-_MIN_RATE, _MAX_RATE = 1e-4, 0.5
+_MIN_RATE = 1e-4
+_MAX_RATE = 0.5
 _RATE_MEMORY_SECONDS = 60.0
 _PRIOR_REQUESTS = 500.0
 _PRIOR_FAILURES = 0.5
@@ -131,7 +132,8 @@ def seconds_to_decision(
     """The expected time until a fault of this size is found, at so many requests per second. Infinite if never."""
     if canary_rate <= 0 or stable_rate <= 0:
         return math.inf
-    base, best = _MIN_RATE * 10, 0.0
+    base = _MIN_RATE * 10
+    best = 0.0
     for excess in EXCESSES:
         canary_bet, stable_bet, reference = _bets(canary_rate, stable_rate, base, excess, tolerance)
         growth = canary_rate * _mean_log(failure_probability, canary_bet, reference + tolerance)

@@ -21,20 +21,29 @@ class _Slowdown(NamedTuple):
 
 
 FAR_SLOWER_SECONDS = 0.5
-_CLEAR, _NEARLY_EXTREME, _EXTREME = _Slowdown(2.0, 0.05), _Slowdown(5.0, FAR_SLOWER_SECONDS), _Slowdown(10.0, 1.0)
+_CLEAR = _Slowdown(2.0, 0.05)
+_NEARLY_EXTREME = _Slowdown(5.0, FAR_SLOWER_SECONDS)
+_EXTREME = _Slowdown(10.0, 1.0)
 _STILL_CLEAR = _Slowdown(1.7, 0.035)
 """A suspicion ends only below this. Each new hold can cost the release a whole step."""
 _TIMES_IF_OVERLOADED = 20.0
 """A queue alone explains as much on a pod that is busy 95% of the time."""
-_BLOCK_SECONDS, _BLOCK_REQUESTS = 2.0, 3
+_BLOCK_SECONDS = 2.0
+_BLOCK_REQUESTS = 3
 """The least of a block. Each version has so many requests in it."""
 _STALE_SECONDS = 120.0
 """After this time without a block, nothing is known of the durations."""
-_FEW_BLOCKS, _MANY_BLOCKS, _MIN_SPELL_BLOCKS, _MAX_SPELL_BLOCKS = 3, 8, 5, 30
-_SIGNIFICANT, _DEVIATIONS, _MARGIN = 8.0, 5.0, 1.05
+_FEW_BLOCKS = 3
+_MANY_BLOCKS = 8
+_MIN_SPELL_BLOCKS = 5
+_MAX_SPELL_BLOCKS = 30
+_SIGNIFICANT = 8.0
+_DEVIATIONS = 5.0
+_MARGIN = 1.05
 _IMPROVING = 0.85
 """The canary improves if the last third of a spell takes less than this part of the time of its first third."""
-_START_PART, _LATER_PART = 0.6, 0.4
+_START_PART = 0.6
+_LATER_PART = 0.4
 """How long a spell can last, as parts of ``latency_warm_up``: from the first requests on, and if it begins later."""
 _RECENT_BLOCKS = 10
 _FAST_SHARE = 0.25
@@ -51,10 +60,13 @@ def count_timed(counters: RequestCounters) -> float:
 
 def _mean(counters: RequestCounters, *, at_most: bool) -> float:
     """Without the sum of the durations, the histogram gives an upper or a lower bound."""
-    seconds, lower, counted = counters.duration, 0.0, 0.0
+    seconds = counters.duration
+    lower = 0.0
+    counted = 0.0
     for limit, count in () if seconds else counters.buckets:
         seconds += (count - counted) * (limit if at_most and limit < math.inf else lower)
-        lower, counted = limit, count
+        lower = limit
+        counted = count
     return max(seconds / count_timed(counters), _SHORTEST_MEAN)
 
 
@@ -69,7 +81,8 @@ class _Means(NamedTuple):
         return self.canary >= max(slowdown.times * self.stable, self.stable + slowdown.seconds)
 
     def describe(self, subject: str, versions: tuple[str, str] = _VERSIONS) -> str:
-        canary, stable = round(self.canary * 1000), max(1, round(self.stable * 1000))
+        canary = round(self.canary * 1000)
+        stable = max(1, round(self.stable * 1000))
         return f"{subject} take about {canary:,} ms {versions[0]}, and {stable:,} ms {versions[1]}"
 
 
@@ -95,7 +108,9 @@ def _join(blocks: Sequence[_Block]) -> _Block:
 
 def _histograms_differ(block: _Block) -> bool:
     """A few long requests raise a mean, but do not make this true."""
-    new, old, on_stable = count_timed(block.canary), count_timed(block.stable), dict(block.stable.buckets)
+    new = count_timed(block.canary)
+    old = count_timed(block.stable)
+    on_stable = dict(block.stable.buckets)
     return any(
         log_ratio((new, new - count), (old, old - on_stable[limit])) >= _SIGNIFICANT
         for limit, count in block.canary.buckets
@@ -128,7 +143,8 @@ class _Spell:
             return False
         third = len(self.means) // 3
         # The first block can have requests from before the spell.
-        first, last = _average(self.means[1 : third + 1]), _average(self.means[-third:])
+        first = _average(self.means[1 : third + 1])
+        last = _average(self.means[-third:])
         improves = min(last.canary, self.means[-1].canary) < _IMPROVING * first.canary
         if improves or not (last.shows(slowdown) and self.means[-1].shows(slowdown)):
             return False
@@ -174,7 +190,8 @@ class Slowness:
         return self._add_block(block)
 
     def _add_block(self, block: _Block) -> Slowness:
-        means, latest = block.means, (*self.latest, block)[-_FEW_BLOCKS:]
+        means = block.means
+        latest = (*self.latest, block)[-_FEW_BLOCKS:]
         in_a_row = self.slow_in_a_row + 1 if means.shows(_CLEAR) else 0
         slow = [one for one in latest if one.means.shows(_STILL_CLEAR if self.suspected else _CLEAR)]
         is_suspected = bool(slow) and (

@@ -96,7 +96,8 @@ class Unanswered:
         """``tolerance``: the part of its requests that any canary may lose."""
         for name, gap in self.gaps.items():
             if level := self._weigh(gap, tolerance):
-                new, old = _since(self.sums.canary, gap.start.canary), _since(self.sums.stable, gap.start.stable)
+                new = _since(self.sums.canary, gap.start.canary)
+                old = _since(self.sums.stable, gap.start.stable)
                 text = (
                     f"{new[1]:,.0f} requests got no answer from the canary, and {old[1]:,.0f} from stable; "
                     f"the canary has answered no request to {name}, and stable {gap.answers:,.0f}"
@@ -109,11 +110,14 @@ class Unanswered:
         return [name for name, gap in self.gaps.items() if self._weigh(gap, 0.0) in {Level.CLEAR, Level.LASTING}]
 
     def _weigh(self, gap: _Gap, tolerance: float) -> Level | None:
-        now, start = self.sums, gap.start
-        attempts, all_answers = now.attempts - start.attempts, now.stable_answers - start.stable_answers
+        now = self.sums
+        start = gap.start
+        attempts = now.attempts - start.attempts
+        all_answers = now.stable_answers - start.stable_answers
         if not (attempts and all_answers):
             return None
-        canary, share = _since(now.canary, start.canary), gap.answers / all_answers
+        canary = _since(now.canary, start.canary)
+        share = gap.answers / all_answers
         if not max(tolerance, share / _TIMES) < rate(canary) < min(_RARE, share * _TIMES):
             return None
         allowed = _TIMES * max(rate(_since(now.stable, start.stable)), rate(now.stable))

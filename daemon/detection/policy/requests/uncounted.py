@@ -11,7 +11,8 @@ from daemon.model.measurements import INCOMPLETE, GatewayInterval, RequestCounte
 
 _ROUTE_SECONDS = 10.0
 """How long a gateway can still apply the earlier weight."""
-_READ_SECONDS, _FEW = 1.5, 3
+_READ_SECONDS = 1.5
+_FEW = 3
 """Pods and gateways are not read at the same moment."""
 _ROUNDS_APART = 1.5
 """The same for a large gateway, in its pauses. A round itself takes time, too."""

@@ -87,7 +87,9 @@ def advance(memory: ReleaseMemory, outage: Outage, trouble: Trouble | None, circ
 
 
 def _describe(memory: ReleaseMemory, outage: Outage, trouble: Trouble | None, circumstances: Circumstances) -> Case:
-    at, symptom, is_cut = circumstances.at, outage.symptom, outage.phase in AT_ZERO
+    at = circumstances.at
+    symptom = outage.symptom
+    is_cut = outage.phase in AT_ZERO
     hint = Hint.NONE if trouble is None else trouble.hint
     # A fix answers only for what its own pods are known to cause (invariant 15).
     is_excused = memory.is_fix and (hint is not Hint.PODS or bool(symptom.slower_than))

@@ -96,7 +96,8 @@ def renew_lifetimes(baselines: Baselines, sources: Sources) -> Baselines:
 
 
 def _is_calm(state: SourceState) -> bool:
-    usual, past = state.baseline, state.past
+    usual = state.baseline
+    past = state.past
     return usual is not None and not any(is_worse(part, than=usual.stable) for part in (past.earlier, past.latest))
 
 

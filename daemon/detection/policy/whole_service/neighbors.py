@@ -69,7 +69,8 @@ def _is_calm(service: Service) -> bool:
 
 def report_analysed(memory: ReleaseMemory) -> Report | None:
     """Of a service whose own canary is under analysis."""
-    outage, share = memory.outage, memory.weight / FULL_PERCENT
+    outage = memory.outage
+    share = memory.weight / FULL_PERCENT
     if outage is None or outage.phase not in {*_OPEN, OutagePhase.ONLY_STABLE}:
         return None
     if outage.phase is OutagePhase.ONLY_STABLE:
@@ -135,7 +136,8 @@ def _find_new(
 def _follow(
     neighbor: NeighborOutage, memory: ReleaseMemory, neighbors: Neighbors, at: datetime.datetime, *, is_resumed: bool
 ) -> NeighborOutage | None:
-    outage, report = neighbor.outage, neighbors.reports.get(neighbor.name)
+    outage = neighbor.outage
+    report = neighbors.reports.get(neighbor.name)
     has_other_cause = memory.outage is not None or (report is not None and report.is_own)
     if has_other_cause and not neighbor.releases:
         return None

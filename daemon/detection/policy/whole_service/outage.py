@@ -27,9 +27,13 @@ _RECOVERED_SECONDS = 30.0
 
 def begin(trouble: Trouble, memory: ReleaseMemory, at: datetime.datetime, ended: Outage | None = None) -> Outage:
     """``ended`` is the last outage of this release."""
-    since, excess, has_waves = trouble.since, trouble.excess, False
+    since = trouble.since
+    excess = trouble.excess
+    has_waves = False
     if ended is not None and seconds_between(ended.harmed_at, since) <= _LULL_SECONDS:
-        since, excess, has_waves = min(since, ended.since), excess + ended.excess, True
+        since = min(since, ended.since)
+        excess = excess + ended.excess
+        has_waves = True
     return Outage(
         evidence=trouble.text,
         symptom=trouble.symptom,
@@ -58,7 +62,8 @@ def observe(outage: Outage, reading: Reading, at: datetime.datetime, *, is_alone
     # A canary at 100% does not show that stable has recovered.
     counts_all = symptom.is_undivided or (is_alone and outage.phase is not OutagePhase.ONLY_STABLE)
     evidence = symptoms.weigh(whole if counts_all else reading.stable, symptom)
-    stable_odds, canary_odds = symptoms.add_odds(outage.stable_odds, evidence), outage.canary_odds
+    stable_odds = symptoms.add_odds(outage.stable_odds, evidence)
+    canary_odds = outage.canary_odds
     if reading.canary is not None and not symptom.is_undivided:
         canary_odds = symptoms.add_odds(canary_odds, symptoms.weigh(reading.canary, symptom))
     if stable_odds < 0:
@@ -81,7 +86,8 @@ def sharpen(outage: Outage, trouble: Trouble | None, source: SourceState) -> Out
     if trouble is None:
         return outage
     outage = dataclasses.replace(outage, evidence=trouble.text)
-    was_undivided, is_undivided = outage.symptom.is_undivided, trouble.symptom.is_undivided
+    was_undivided = outage.symptom.is_undivided
+    is_undivided = trouble.symptom.is_undivided
     is_larger = was_undivided == is_undivided and weigh_excess(trouble) > 2 * weigh_excess(outage)
     if is_larger or (was_undivided and not is_undivided):
         return dataclasses.replace(

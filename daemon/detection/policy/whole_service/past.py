@@ -25,11 +25,14 @@ _KEPT_REQUESTS = 1000
 """Enough to tell 3% of failures from none. A quiet service keeps so many, however old they are."""
 _CHANGED = 6.0
 """A log-likelihood ratio: 400 to 1."""
-_DOUBTFUL, _DOUBTFUL_REQUESTS = 0.5, 300
+_DOUBTFUL = 0.5
+_DOUBTFUL_REQUESTS = 300
 """With this ratio, a period waits for more requests. Otherwise, mild trouble would become usual bit by bit."""
-_TROUBLE_TIMES, _TROUBLE_SECONDS = 2.0, 6 * 3600.0
+_TROUBLE_TIMES = 2.0
+_TROUBLE_SECONDS = 6 * 3600.0
 """Trouble has this multiple of the earlier harm. After so long it is usual, or else each release would be a fix."""
-_SEVERE_FAILED, _SEVERE_SLOW = 0.06, 0.25
+_SEVERE_FAILED = 0.06
+_SEVERE_SLOW = 0.25
 """Severe trouble harms at least these further shares of all requests. Less is too common to make a fix."""
 _MIN_REQUESTS = 30
 
@@ -65,12 +68,14 @@ class Past:
 
     def add(self, reading: Reading, served: RequestCounters) -> Past:
         """``served``: the requests of the reading that show what is usual. Those of a canary do not."""
-        earlier, latest = self.earlier, add_up((self.latest, served))
+        earlier = self.earlier
+        latest = add_up((self.latest, served))
         lifetime = reading.lifetime or self.lifetime
         if not earlier.requests and (total := add_up(lifetime)).requests:
             earlier = _scale(total, min(1.0, _KEPT_REQUESTS / total.requests))
         pace = self.pace.add(reading, kept=_fade(reading.seconds, self.pace.requests))
-        period, worse_seconds = self.latest_seconds + reading.seconds, self.worse_seconds + reading.seconds
+        period = self.latest_seconds + reading.seconds
+        worse_seconds = self.worse_seconds + reading.seconds
         past = Past(earlier, latest, period, pace, self.latest_pace.add(reading), lifetime, self.well, worse_seconds)
         if period < _PERIOD_SECONDS or latest.requests < _PERIOD_REQUESTS:
             return past
@@ -118,7 +123,8 @@ class Past:
     def is_in_severe_trouble(self) -> bool:
         if self.well is None or not self.is_in_trouble:
             return False
-        present, usual = self.earlier, self.well.stable
+        present = self.earlier
+        usual = self.well.stable
         limit = far_slower_than(usual)
         more_failed = rate(count_failures(present)) - rate(count_failures(usual))
         more_slow = rate(count_slower(present, limit)) - rate(count_slower(usual, limit))

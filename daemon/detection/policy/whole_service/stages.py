@@ -95,7 +95,8 @@ def add(
         is_new_version = share == 1 and start_seconds is not None
         compared = {**service.sources, new.source: state}
         course, found = trouble.describe(compared, new.source, limits, share, is_new_version=is_new_version)
-        state, troubles = dataclasses.replace(state, course=course), {**troubles, new.source: found}
+        state = dataclasses.replace(state, course=course)
+        troubles = {**troubles, new.source: found}
     if reading is not None and memory.outage is not None:
         outage = outages.observe(memory.outage, reading, at, is_alone=share == 1)
         memory = dataclasses.replace(memory, outage=peaks.observe(outage, reading, state.baseline))
@@ -151,7 +152,8 @@ def judge_analysis(
     has_older_alert = alert_since is not None and (memory.pods_since is None or alert_since < memory.pods_since)
     is_fix = is_undo or has_older_alert or any(stored.is_broken for stored in memory.baselines)
     if is_fix != memory.is_fix:
-        service, memory = service.restart(), dataclasses.replace(memory, is_fix=is_fix)
+        service = service.restart()
+        memory = dataclasses.replace(memory, is_fix=is_fix)
     if not (has_begun or memory.outage):
         return Judgement(service, memory)
 
@@ -164,7 +166,8 @@ def judge_analysis(
 
 
 def _follow_outage(service: Service, before: ReleaseMemory, circumstances: Circumstances) -> Judgement:
-    share, outage = before.weight / FULL_PERCENT, before.outage
+    share = before.weight / FULL_PERCENT
+    outage = before.outage
     found = service.find_trouble(share)
     if outage is not None:
         outage = outages.sharpen(outage, found, service.sources.get(outage.symptom.source, SourceState()))

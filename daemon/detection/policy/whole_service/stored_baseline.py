@@ -20,7 +20,8 @@ def store_counters(source: Source, baseline: Baseline) -> StoredBaseline:
 
 def store(source: Source, baseline: Baseline, *, is_broken: bool) -> StoredBaseline:
     """Of its lifetime, only the endpoints are kept that had few requests recently."""
-    recent, lifetime = baseline.stable, baseline.lifetime
+    recent = baseline.stable
+    lifetime = baseline.lifetime
     known = {endpoint.name for endpoint in recent.endpoints if endpoint.requests >= _MIN_ENDPOINT_REQUESTS}
     rare = [endpoint for endpoint in lifetime.endpoints if endpoint.name not in known]
     return StoredBaseline(

@@ -33,7 +33,8 @@ _REFUSALS = frozenset({Harm.REFUSED, Harm.THROTTLED})
 _MILD_SECONDS = 15.0
 _MILD_TIMES = 2.0
 """Less than this multiple of the usual share never becomes clear evidence."""
-_MOST, _LEAST_PART = 0.5, 0.01
+_MOST = 0.5
+_LEAST_PART = 0.01
 """One endpoint is an outage only if most of its requests fail, or if it harms this part of all requests."""
 _TIMES_USUAL_RATE = 1.5
 _MORE_PER_SECOND = 3.0
@@ -112,13 +113,17 @@ def describe(
     ``share``: the part of the requests that the canary gets. ``is_new_version``: the compared requests are not those of
     the version that the baseline describes.
     """
-    state, troubles = sources[source], []
-    course, baseline, at = _forget_mild_runs(state.course), state.baseline, state.compared_at
+    state = sources[source]
+    troubles = []
+    course = _forget_mild_runs(state.course)
+    baseline = state.baseline
+    at = state.compared_at
     if baseline is None or at is None:
         return course, ()
     counted_part = state.coverage * (1.0 if state.is_undivided else 1 - share)
     for worse in _list_worse(state, baseline, limits, _Words.choose(state, share, is_new_version=is_new_version)):
-        symptom, (requests, harmed) = _build_symptom(source, state, baseline, worse), worse.counted
+        symptom = _build_symptom(source, state, baseline, worse)
+        (requests, harmed) = worse.counted
         by_time = worse.usual_share * _find_usual_rate(baseline, worse.endpoint) * counted_part * worse.seconds
         has_fewer_users = harmed < _TIMES_USUAL_RATE * by_time
         if has_fewer_users or mix.is_another_mix(sources, symptom, worse.seconds, is_new_version=is_new_version):
@@ -160,7 +165,8 @@ def weigh_excess(harm: Trouble | Outage) -> float:
 
 def find_signs(sources: Sources, troubles: Troubles, limits: DetectionLimits) -> list[Sign]:
     """Of a new version that has all requests: its refusals, and the kinds of harm that these troubles have."""
-    application, signs = sources.get(Source.PODS, SourceState()).course, []
+    application = sources.get(Source.PODS, SourceState()).course
+    signs = []
     for source, state in sources.items():
         if state.is_undivided:
             kinds = _REFUSALS | {trouble.harm for trouble in troubles.get(source, ())}
@@ -219,7 +225,8 @@ def _list_worse(state: SourceState, baseline: Baseline, limits: DetectionLimits,
             if (run := watch.run) is None or (watch.level or 0) < Level.CLEAR:
                 continue
             if watch.is_current(course.seconds) and (counts_speed or harm is not Harm.SLOW):
-                (requests, harmed), before = run.canary, rate(run.stable)
+                (requests, harmed) = run.canary
+                before = rate(run.stable)
                 text = f"{harmed:,.0f} of {requests:,.0f} {_name(endpoint)} {harm.words}{words.requests}"
                 text += f", or {harmed / max(1, requests):.1%}, against {before:.1%} {words.before}"
                 if harm is Harm.FAILED:

@@ -150,7 +150,8 @@ class EvidenceCollector:
 
     async def _read_replica_sets(self) -> None:
         """Of both versions of a Rollout. Its own template lacks the defaults, which would look like changes."""
-        old, new = self._canary.promoted_revision, self._canary.revision
+        old = self._canary.promoted_revision
+        new = self._canary.revision
         read = self._client.list(REPLICA_SETS, self._namespace, labels=f"{self._revision_label} in ({old},{new})")
         replica_sets, *_ = await self._try_read(self._stable_item, read) or ([],)
         by_name = {replica_set["metadata"]["name"]: replica_set for replica_set in replica_sets}
@@ -165,7 +166,9 @@ class EvidenceCollector:
         self._collected.canary = {**rollout, "spec": {**rollout["spec"], "template": template}}
 
     async def _read_pods(self, group: asyncio.TaskGroup) -> None:
-        canary, collected, name = self._canary, self._collected, self._name
+        canary = self._canary
+        collected = self._collected
+        name = self._name
         if not name:
             collected.missing.append("pods of the canary: its workload is unknown (annotation pullback.dev/workload)")
             return
@@ -202,7 +205,8 @@ class EvidenceCollector:
 
     async def _read_log(self, item: str, pod: str, container: str, *, previous: bool) -> None:
         # Reads twice the limit, because redaction makes the log shorter.
-        max_lines, max_bytes = self._limits.log_lines, 2 * self._limits.log_bytes
+        max_lines = self._limits.log_lines
+        max_bytes = 2 * self._limits.log_bytes
         # A kubelet counts limitBytes from the oldest line, so the limit must only stop endless logs.
         limit = max_bytes + max_lines * _MAX_LOG_LINE_BYTES
         query = {"container": container, "tailLines": str(max_lines), "limitBytes": str(limit)}
@@ -241,7 +245,8 @@ class EvidenceCollector:
                 self._collected.missing.append(f"{item}: only {len(listed[0])} of them were read")
 
     def _is_relevant(self, event: Json, generated_name: re.Pattern[str]) -> bool:
-        kind, name = text(at(event, "involvedObject", "kind")), text(at(event, "involvedObject", "name"))
+        kind = text(at(event, "involvedObject", "kind"))
+        name = text(at(event, "involvedObject", "name"))
         if kind in {"Pod", "ReplicaSet"}:
             return name in self._collected.pod_names or generated_name.fullmatch(name) is not None
         return name in {self._canary.workload, self._canary.object_ref.name}
@@ -258,7 +263,8 @@ def build_label_selector(selector: Json) -> str:
     """The ``labelSelector`` parameter for a workload's ``spec.selector``. Empty if it selects all pods."""
     terms = [f"{key}={value}" for key, value in sorted(mapping(selector.get("matchLabels")).items())]
     for one in sequence(selector.get("matchExpressions")):
-        key, values = one.get("key"), ",".join(sequence(one.get("values")))
+        key = one.get("key")
+        values = ",".join(sequence(one.get("values")))
         match one.get("operator"):
             case "In":
                 terms.append(f"{key} in ({values})")
@@ -300,7 +306,8 @@ def list_logs(pod: Json) -> Iterator[tuple[str, bool]]:
     """
     reported = set()
     for field, one in container_statuses(pod):
-        name, state = text(one.get("name")), mapping(one.get("state"))
+        name = text(one.get("name"))
+        state = mapping(one.get("state"))
         reported.add(name)
         was_restarted = bool(one.get("restartCount") or at(one, "lastState", "terminated"))
         terminated = state.get("terminated")

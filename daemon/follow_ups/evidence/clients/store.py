@@ -242,7 +242,8 @@ class ConfigMapEvidenceStore:
             _pod_template(collected.canary_replica_set or collected.canary),
             self._redactor,
         )
-        now, limits = self._clock.now(), self._limits
+        now = self._clock.now()
+        limits = self._limits
         listed = limit_missing(sorted(map(self._redactor.redact, missing)))
         texts = {
             "summary.txt": summary.write_summary(canary, record, collected, listed, now, self._redactor, limits),
@@ -264,7 +265,8 @@ class ConfigMapEvidenceStore:
     # -- writing
 
     async def _write(self, record: Rollback, evidence: _Evidence, deadline: float) -> EvidenceRecord:
-        loop, pause = asyncio.get_running_loop(), _FIRST_RETRY_SECONDS
+        loop = asyncio.get_running_loop()
+        pause = _FIRST_RETRY_SECONDS
         name = evidence[0].config_map
         while True:
             try:

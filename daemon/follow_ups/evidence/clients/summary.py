@@ -88,7 +88,8 @@ def _describe_workload(role: str, name: str, workload: Json | None) -> Iterator[
     if workload is None:
         yield f"{role:<11} {name}: could not be read"
         return
-    spec, ready = mapping(workload.get("spec")), int(at(workload, "status", "readyReplicas") or 0)
+    spec = mapping(workload.get("spec"))
+    ready = int(at(workload, "status", "readyReplicas") or 0)
     yield f"{role:<11} {name}: {ready} of {spec.get('replicas', 1)} pods ready"
     for one in sequence(at(spec, "template", "spec", "containers")):
         yield f"{'':<11} {one.get('name')}: {one.get('image')}"
@@ -238,7 +239,8 @@ class _TemplateRedactor:
         return value
 
     def _redact_object(self, document: Mapping[str, Any], field: str) -> dict[str, Any]:
-        name, value = document.get("name"), document.get("value")
+        name = document.get("name")
+        value = document.get("value")
         if isinstance(name, str) and isinstance(value, str):  # an environment variable or a header
             others = {key: self.redact(one, key) for key, one in document.items() if key != "value"}
             return {**others, "value": self._mark(value, self._redactor.redact_value(name, value))}

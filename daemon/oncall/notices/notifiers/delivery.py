@@ -81,7 +81,8 @@ def to_mapping(facts: Iterable[Fact], max_length: int) -> dict[str, str]:
     """The facts by name. Values have at most ``max_length`` code units. Facts with the same name share one value."""
     values: dict[str, str] = {}
     for fact in facts:
-        name, value = truncate_line(fact.name, 100) or "-", clean(fact.value)
+        name = truncate_line(fact.name, 100) or "-"
+        value = clean(fact.value)
         values[name] = truncate(f"{values[name]}\n{value}" if name in values else value, max_length)
     return values
 
@@ -155,7 +156,8 @@ class HttpClient:
                 method, url, data=body, headers=headers, timeout=timeout, allow_redirects=False,
             ) as response:  # fmt: skip
                 content, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
-                status, response_headers = response.status, response.headers
+                status = response.status
+                response_headers = response.headers
         except TimeoutError as error:
             raise errors.Unavailable(f"{service}: no answer within {self._timeout:g} s") from error
         except (aiohttp.ClientError, OSError) as error:

@@ -21,7 +21,9 @@ KIND = "kubernetes-events"
 
 COMPONENT = "pullback"
 
-_MAX_NAME_LENGTH, _MAX_REASON_LENGTH, _MAX_MESSAGE_BYTES = 253, 128, 1024
+_MAX_NAME_LENGTH = 253
+_MAX_REASON_LENGTH = 128
+_MAX_MESSAGE_BYTES = 1024
 """Limits of the API server."""
 _ROLLBACK_KIND = ObjectKind(ROLLBACKS.api_version, ROLLBACKS.kind)
 

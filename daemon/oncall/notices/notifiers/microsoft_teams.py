@@ -18,8 +18,12 @@ KIND = "microsoft-teams"
 
 _MAX_BODY_BYTES = 13_000
 """Teams accepts about 28 KB, and can count two bytes for each character. A workflow answers 202 before it fails."""
-_MAX_TITLE_LENGTH, _MAX_TEXT_LENGTH, _MAX_NAME_LENGTH, _MAX_FACT_LENGTH = 300, 1_200, 100, 400
-_MAX_COMMAND_LENGTH, _MAX_ENTRIES = 3_000, 20
+_MAX_TITLE_LENGTH = 300
+_MAX_TEXT_LENGTH = 1_200
+_MAX_NAME_LENGTH = 100
+_MAX_FACT_LENGTH = 400
+_MAX_COMMAND_LENGTH = 3_000
+_MAX_ENTRIES = 20
 _COLORS = {
     RollbackState.IN_PROGRESS: "Warning",
     RollbackState.AT_ZERO: "Accent",

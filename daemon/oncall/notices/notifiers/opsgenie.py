@@ -19,9 +19,15 @@ from daemon.util.parsing import text
 
 KIND = "opsgenie"
 
-_MAX_ALIAS_LENGTH, _MAX_MESSAGE_LENGTH, _MAX_DESCRIPTION_LENGTH, _MAX_DETAILS_LENGTH = 512, 130, 15_000, 8_000
-_MAX_NOTE_LENGTH, _MAX_ENTITY_LENGTH = 25_000, 512
-_MAX_FACTS, _MAX_COMMANDS, _MAX_LINKS = 40, 20, 20
+_MAX_ALIAS_LENGTH = 512
+_MAX_MESSAGE_LENGTH = 130
+_MAX_DESCRIPTION_LENGTH = 15_000
+_MAX_DETAILS_LENGTH = 8_000
+_MAX_NOTE_LENGTH = 25_000
+_MAX_ENTITY_LENGTH = 512
+_MAX_FACTS = 40
+_MAX_COMMANDS = 20
+_MAX_LINKS = 20
 _STATUS_PAUSES = (0.0, 0.25, 0.5, 1.0, 2.0)
 """Seconds before each question whether a request has been processed."""
 _ALREADY_CLOSED = ("does not exist", "already closed")
@@ -153,7 +159,8 @@ class OpsgenieNotifier:
 
 def _build_description(notice: Notice) -> str:
     """The text with at most half of the limit, then complete commands, then the links if all of them fit."""
-    summary, limit = notice.summary, _MAX_DESCRIPTION_LENGTH
+    summary = notice.summary
+    limit = _MAX_DESCRIPTION_LENGTH
     description = text.truncate(text.clean(summary.description).strip(), limit // 2)
     commands = delivery.select_commands(
         delivery.split_body(summary).other_commands[:_MAX_COMMANDS],

@@ -12,9 +12,13 @@ from daemon.util.parsing import formats, text
 
 KIND = "pagerduty"
 
-_MAX_KEY_LENGTH, _MAX_SUMMARY_LENGTH = 255, 1024
+_MAX_KEY_LENGTH = 255
+_MAX_SUMMARY_LENGTH = 1024
 _MORE_STEPS = "The details have further steps."
-_MAX_FACTS, _MAX_FACT_LENGTH, _MAX_COMMANDS, _MAX_LINKS = 60, 1500, 20, 20
+_MAX_FACTS = 60
+_MAX_FACT_LENGTH = 1500
+_MAX_COMMANDS = 20
+_MAX_LINKS = 20
 """All of them together are far below the 512 KB that an event can have."""
 
 _SEVERITIES = {
@@ -110,7 +114,8 @@ def _limit_line(value: str) -> str:
 
 def _build_summary(notice: Notice) -> str:
     """Each step has a line. It stands whole or not at all, because a truncated command could have another effect."""
-    title, body = delivery.format_title(notice.summary), delivery.split_body(notice.summary)
+    title = delivery.format_title(notice.summary)
+    body = delivery.split_body(notice.summary)
     story = text.to_single_line(body.story)
     lines = f"{title}. {story}" if story else title
     for step in (text.to_single_line(str(step)) for step in body.steps):

@@ -53,7 +53,8 @@ _MESSAGE_LOST_ERRORS = frozenset({
 })  # fmt: skip
 """The message was deleted, or can no longer be changed."""
 
-_MESSAGES_PER_PAGE, _MAX_PAGES = 200, 5
+_MESSAGES_PER_PAGE = 200
+_MAX_PAGES = 5
 """Limits for the search for a message."""
 _CLOCK_TOLERANCE_SECONDS = 300
 _MAX_PROBLEM_LENGTH = 500

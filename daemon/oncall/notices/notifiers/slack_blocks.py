@@ -20,18 +20,24 @@ from daemon.util.parsing import text
 
 Block = dict[str, Any]
 
-_MAX_HEADER_LENGTH, _MAX_SECTION_LENGTH, _MAX_FIELD_LENGTH = 150, 3000, 2000
+_MAX_HEADER_LENGTH = 150
+_MAX_SECTION_LENGTH = 3000
+_MAX_FIELD_LENGTH = 2000
 _MAX_TEXT_BYTES = 3999
 """Of ``text``. Slack rejects the update of a message with a longer one (msg_too_long)."""
 _MAX_DIALOG_TITLE_LENGTH = 24
 _FENCE_LENGTH = len("```\n\n```")
-_MAX_BLOCKS, _MAX_FIELDS_PER_SECTION = 50, 10
+_MAX_BLOCKS = 50
+_MAX_FIELDS_PER_SECTION = 10
 _MAX_TOTAL_LENGTH = 12_000
 """Characters in all blocks. Slack rejects messages with too many (msg_blocks_too_long), but documents no limit."""
-_MAX_FACTS, _MAX_COMMANDS, _MAX_LINKS = 40, 10, 10
+_MAX_FACTS = 40
+_MAX_COMMANDS = 10
+_MAX_LINKS = 10
 """More would make the message hard to read."""
 _MAX_STEP_LENGTH = 500
-_MAX_LINK_NAME_LENGTH, _MAX_URL_LENGTH = 80, 1500
+_MAX_LINK_NAME_LENGTH = 80
+_MAX_URL_LENGTH = 1500
 
 # Characters instead of names such as :warning:, because emoji names are disabled for the texts.
 _EMOJI = {
@@ -111,7 +117,8 @@ def _choose_emoji(summary: NoticeSummary) -> str:
 def build_reply(notice: Notice, mention: str) -> SlackMessage:
     """One line for the thread. ``mention`` is markup from the configuration. Only a page has it."""
     summary = notice.summary
-    title, news = delivery.format_title(summary), text.clean(notice.text).strip()
+    title = delivery.format_title(summary)
+    news = text.clean(notice.text).strip()
     if news and summary.state is RollbackState.ACTION_REQUIRED:
         news = f"{title}\n{news}"  # the channel shows this reply without its thread
     line = f"{_choose_emoji(summary)} {news or title}"
@@ -216,7 +223,8 @@ def _context_block(summary: NoticeSummary) -> Block:
 def _fact_blocks(facts: Sequence[Fact], free: int) -> list[Block]:
     fields: list[Block] = []
     for fact in facts[:_MAX_FACTS]:
-        name, value = text.to_single_line(fact.name), text.clean(fact.value).strip()
+        name = text.to_single_line(fact.name)
+        value = text.clean(fact.value).strip()
         field = _plain(f"{name}: {value or '-'}", _MAX_FIELD_LENGTH)
         free -= text.utf16_length(field["text"])
         if free < 0:

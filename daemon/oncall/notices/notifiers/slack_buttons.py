@@ -26,7 +26,8 @@ from daemon.util.parsing.lenient import mapping
 # See docs.slack.dev/apis/events-api/using-socket-mode. The client of Slack's SDK is not used: it has no backoff,
 # ignores NO_PROXY, and its errors can contain the URL of the WebSocket, which gives access.
 
-_BACKOFF_INITIAL_SECONDS, _BACKOFF_MAX_SECONDS = 0.5, 60.0
+_BACKOFF_INITIAL_SECONDS = 0.5
+_BACKOFF_MAX_SECONDS = 60.0
 _STABLE_SECONDS = 30.0
 """After a connection of this duration, the next one is opened without a long pause."""
 _HEARTBEAT_SECONDS = 20.0
@@ -156,7 +157,8 @@ class SlackSocket:
                 ended.set_exception(errors.Unavailable(problem))
 
     async def _acknowledge(self, socket: aiohttp.ClientWebSocketResponse, envelope: Mapping[str, Any]) -> None:
-        envelope_id, payload = envelope.get("envelope_id"), envelope.get("payload")
+        envelope_id = envelope.get("envelope_id")
+        payload = envelope.get("payload")
         if not isinstance(envelope_id, str) or len(self._clicks) >= _MAX_CLICKS:
             return
         await socket.send_json({"envelope_id": envelope_id})

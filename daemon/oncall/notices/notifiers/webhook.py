@@ -22,7 +22,8 @@ KIND = "webhook"
 VERSION = "1"
 """Version of the document. A new field does not change it. A removed field or a new meaning does."""
 
-_MAX_TEXT_LENGTH, _MAX_ENTRIES = 4_000, 50
+_MAX_TEXT_LENGTH = 4_000
+_MAX_ENTRIES = 50
 """Characters of a text, and number of facts, links and commands."""
 
 

@@ -55,7 +55,8 @@ def _has_other_incident(facts: ReleaseFacts) -> bool:
 
 
 def _read_stopped(facts: ReleaseFacts, record: CanaryRevision) -> remaining_harm.StoppedRelease:
-    canary, workloads = facts.canary, facts.destinations(facts.canary).workloads
+    canary = facts.canary
+    workloads = facts.destinations(facts.canary).workloads
     cleanups = {rollback.revision: rollback.cleanup for rollback in facts.rollbacks}
     remains = canary_pods.Remains(due.read_workload(canary, workloads), cleanups.get(record.revision))
     is_stopped = alarms.is_rolled_back(record.revision, facts.rollbacks) or not canary.is_releasing

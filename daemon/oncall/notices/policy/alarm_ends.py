@@ -87,7 +87,8 @@ def _end_empty_rule(moment: Moment) -> Account | None:
 
 def _end_outage(moment: Moment) -> Account | None:
     """After a rollback, the report of its result follows instead."""
-    record, ref = moment.record, moment.canary.ref
+    record = moment.record
+    ref = moment.canary.ref
     if record.phase is RevisionPhase.PROMOTED:
         return None if moment.has_earlier_pods else ends.describe_promotion_in_outage(record)
     if outages.read_outage(record) is not None:
@@ -184,7 +185,8 @@ def _end_by_replacement(moment: Moment, since: datetime.datetime, version: str) 
 
 def _end_needed_commit(moment: Moment) -> Account | None:
     """A commit of the version that runs changes no pod template, so only a later release shows that Git has moved."""
-    canary, note = moment.canary, git_notes.find((moment.record,), git_notes.REVERT)
+    canary = moment.canary
+    note = git_notes.find((moment.record,), git_notes.REVERT)
     successor = moment.find_successor(alarms.read_last_time(note)) if note is not None else None
     if successor is None or successor is not newest(moment.revisions):
         return None
@@ -203,7 +205,8 @@ def _while_running(news: str, is_over: Callable[[Moment], bool]) -> Callable[[Mo
     """The message about its rollback or its promotion ends the alarms of a release too."""
 
     def describe(moment: Moment) -> Account | None:
-        record, ref = moment.record, moment.canary.ref
+        record = moment.record
+        ref = moment.canary.ref
         if moment.is_running:
             return ends.describe(ref, news, _describe_outlook(moment)) if is_over(moment) else None
         is_told = record.promoted_at or any(rollback.revision == record.revision for rollback in moment.rollbacks)
@@ -216,8 +219,10 @@ def _while_running(news: str, is_over: Callable[[Moment], bool]) -> Callable[[Mo
 
 
 def _end_standstill(moment: Moment) -> Account | None:
-    canary, workloads = moment.canary, moment.destinations(moment.canary).workloads
-    workload, stable = workloads.get(canary.workload), workloads.get(canary.stable_workload)
+    canary = moment.canary
+    workloads = moment.destinations(moment.canary).workloads
+    workload = workloads.get(canary.workload)
+    stable = workloads.get(canary.stable_workload)
     # A further deployment or a change of the pods gives the controller new time, but is no step.
     if standstill.awaits_release(canary, workload, stable, moment.revisions):
         return None

@@ -31,7 +31,8 @@ def describe(canary: Canary, freeze: CanaryFreeze, revisions: Sequence[CanaryRev
 
 
 def _find(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    canary, record = facts.canary, newest(facts.revisions)
+    canary = facts.canary
+    record = newest(facts.revisions)
     if canary.freeze is None or record is None or not (breach := facts.limit(canary).freeze_breach):
         return
     account = describe(canary, canary.freeze, facts.revisions, breach)

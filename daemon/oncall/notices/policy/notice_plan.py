@@ -278,7 +278,8 @@ def _plan_chat(entries: tuple[NoticeEntry, ...], state: DeliveryState) -> list[_
     planned: list[_PlannedNotice] = []
     undelivered = [entry for entry in entries if entry.event not in state.finished_keys]
     if undelivered:
-        newest, included = undelivered[-1], tuple(str(entry.event) for entry in entries)
+        newest = undelivered[-1]
+        included = tuple(str(entry.event) for entry in entries)
         planned.append(_PlannedNotice(NoticeAction.POST, str(newest.event), newest, included))
     if undelivered or state.reference:  # without a message there is nothing to reply to
         planned += [
@@ -314,7 +315,8 @@ def _plan_incidents(
     if record.dry_run:
         return []
     by_event = {entry.event: entry for entry in entries}
-    decided, escalated = by_event[NoticeEvent.DECIDED], by_event.get(NoticeEvent.ESCALATED)
+    decided = by_event[NoticeEvent.DECIDED]
+    escalated = by_event.get(NoticeEvent.ESCALATED)
     completed = by_event.get(NoticeEvent.COMPLETED)
     opens_first = _opens_first_incident(record, channel)
     skips_first = escalated is not None and NoticeEvent.DECIDED not in state.finished_keys

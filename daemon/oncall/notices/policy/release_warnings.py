@@ -89,7 +89,8 @@ def _find_late_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
         return
     for alert in facts.canary.noted_alerts:
         if alert.due_at is not None:
-            key, account = f"late-{zlib.crc32(alert.alertname.encode())}", describe_late(alert, facts.canary)
+            key = f"late-{zlib.crc32(alert.alertname.encode())}"
+            account = describe_late(alert, facts.canary)
             yield DueNotice(record, due.page(facts, record, key, account), math.inf if facts.now < alert.due_at else 0)
 
 
@@ -202,7 +203,8 @@ def find_lost_protection(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 def find_unreached_webhooks(facts: ReleaseFacts) -> Iterator[DueNotice]:
     """After a downtime of Pullback, Flagger needs one interval to call again."""
-    canary, record = facts.canary, newest(facts.recent)
+    canary = facts.canary
+    record = newest(facts.recent)
     if record is None or not (canary.webhook_types and canary.is_under_analysis):
         return
     if found := webhook_silence.find_silence(canary, facts.destinations(canary).workloads, facts.revisions, facts.now):
@@ -231,7 +233,8 @@ def find_held_promotions(facts: ReleaseFacts) -> Iterator[DueNotice]:
 def _find_broken_stable(facts: ReleaseFacts) -> Iterator[DueNotice]:
     """Pages while only stable fails: the release goes on, but most users are harmed until it ends."""
     for record in facts.recent:
-        outage, key = _read_current_outage(facts, record), f"stable-fails-{record.attempt}"
+        outage = _read_current_outage(facts, record)
+        key = f"stable-fails-{record.attempt}"
         if outage and outage.phase is OutagePhase.ONLY_STABLE and not incidents.is_paged(facts, record, "lasting-"):
             account = outages.describe_broken_stable(outage, record, facts.canary, facts.limit(facts.canary))
             patience = 0.0 if outage.is_overdue else _BROKEN_STABLE_SECONDS
@@ -252,7 +255,8 @@ def _find_silent_canaries(facts: ReleaseFacts) -> Iterator[DueNotice]:
     is_pager = facts.style is ChannelStyle.INCIDENT
     kind = "silence" if is_pager else "silence-lasts"  # the chat has had the strike under the first key
     for record in facts.recent:
-        verdict, key = read_verdict(record), f"{kind}-{record.attempt}"
+        verdict = read_verdict(record)
+        key = f"{kind}-{record.attempt}"
         if alarms.is_current(record, facts.canary) and verdict.memory.silence:
             account = releases.describe_unreached(verdict, facts.canary)
             yield DueNotice(record, due.page(facts, record, key, account), _CUT_SECONDS)
@@ -288,7 +292,8 @@ def _find_broken_neighbors(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 def find_empty_routes(facts: ReleaseFacts) -> Iterator[DueNotice]:
     """Invariant 9. An active rollback has its own notices about the canary's rules."""
-    canary, record = facts.canary, newest(facts.recent)
+    canary = facts.canary
+    record = newest(facts.recent)
     if record is None or canary.is_drill or facts.style is ChannelStyle.INCIDENT:
         return
     state = facts.destinations(canary)
@@ -319,7 +324,8 @@ def _is_escalated(facts: ReleaseFacts) -> bool:
 def _page_empty_stable(
     facts: ReleaseFacts, record: CanaryRevision, key: str, state: Destinations
 ) -> Iterator[DueNotice]:
-    canary, stable = facts.canary, due.read_stable(facts.canary, state.workloads)
+    canary = facts.canary
+    stable = due.read_stable(facts.canary, state.workloads)
     if _is_escalated(facts) or alarms.is_switched_off(canary, stable, facts.revisions, facts.now):
         return
     account = outages.describe_empty_routes(canary.ref, find_outages(state), outages.advise_on_stable(canary, stable))

@@ -120,7 +120,8 @@ def build_gate_notice(
 ) -> Notice | None:
     """``None`` for an incident service."""
     closed_since = read_closing_time(gate)
-    key, is_request = gate_notice_key(record, gate), waits_for_approval(gate)
+    key = gate_notice_key(record, gate)
+    is_request = waits_for_approval(gate)
     if is_request:
         account = releases.describe_approval_request(record, gate)
     else:
@@ -164,7 +165,8 @@ def build_difference_notice(
     if not alarms.is_current(record, canary) or not canary.is_under_analysis:
         return None
     kind, account = _describe_difference(check.verdict, record, canary, limit(canary))
-    key, intended = f"{kind}-{record.attempt}", ", ".join(canary.intended_changes)
+    key = f"{kind}-{record.attempt}"
+    intended = ", ".join(canary.intended_changes)
     facts = (
         Fact("Release", versions.describe_revision(record.add_suffix(record.version), record.revision)),
         *([Fact("Intended changes", intended)] if intended else []),
@@ -198,7 +200,8 @@ def build_missed_alert_notice(
     record: CanaryRevision, canary: Canary, missed: MissedAlert, style: ChannelStyle, severity: Severity
 ) -> Notice | None:
     """``None`` for an incident service, unless the alert needs a page."""
-    key, candidates = missed_alerts.notice_key(record, missed), ", ".join(map(str, missed.candidates))
+    key = missed_alerts.notice_key(record, missed)
+    candidates = ", ".join(map(str, missed.candidates))
     facts = (Fact("Alert", missed.alertname), Fact("Reason", missed.reason), Fact("Candidates", candidates))
     account = alerts.describe_missed(missed, canary)
     summary = summarize(record, canary, key, severity, account, missed.at, facts=facts, views=())
@@ -248,7 +251,8 @@ def build_finish_notice(
     record: CanaryRevision, canary: Canary, style: ChannelStyle, severity: Severity, now: datetime.datetime
 ) -> Notice | None:
     """``None`` for an incident service."""
-    since, version = record.weights[-1].since, _name_version(record)
+    since = record.weights[-1].since
+    version = _name_version(record)
     has_passed = has_passed_gates(record, canary)
     is_skipped = not has_passed and bool(record.gates or canary.staged_weight)
     summary = summarize(
@@ -288,8 +292,10 @@ def build_promotion_notice(
     is_revert = previous is not None and previous.phase is RevisionPhase.REVERTED
     if previous and is_revert and not _follows_at_once(record, previous, canary):
         # The revert has ended before this release, which replaces the version that the revert has restored.
-        is_revert, previous = False, None
-    new, old = _name_version(record), _name_version(previous) if previous is not None else ""
+        is_revert = False
+        previous = None
+    new = _name_version(record)
+    old = _name_version(previous) if previous is not None else ""
     is_way_back = is_revert or record.milestones.is_undo
     can_revert = not (is_way_back or has_changed_only_config(canary, [record]))
     started_at = record.started_at or promoted_at
@@ -344,7 +350,8 @@ def summarize_stages(record: CanaryRevision, now: datetime.datetime | None = Non
     ends = [*(one.since for one in weights[1:]), end or weights[-1].since]
     checks = sorted((one for one in record.timeline if one.kind is EntryKind.CHECK), key=lambda one: one.at)
     times = [one.at for one in checks]
-    summaries, stop = [], 0
+    summaries = []
+    stop = 0
     for one, until in zip(weights, ends, strict=True):
         # An entry belongs to at most one stage, even if the times of the weights are not in order.
         start = bisect.bisect_left(times, one.since, stop)

@@ -53,7 +53,8 @@ def build_summary(
 ) -> NoticeSummary:
     """``zero_commands`` set the routes to 0 without Pullback. ``revert_command`` restores the last good version."""
     facts = facts._replace(can_revert=bool(revert_command))
-    state, account = find_state(record), rollbacks.describe(record, canary, facts)
+    state = find_state(record)
+    account = rollbacks.describe(record, canary, facts)
     commands = tuple(_list_commands(record, zero_commands, revert_command, state))
     has_revert_button = revert_command in commands and len(facts.revert_target) <= MAX_BUTTON_TARGET_LENGTH
     return NoticeSummary(
@@ -101,7 +102,8 @@ def _first_value(annotations: Mapping[str, str], names: Iterable[str]) -> str:
 
 
 def _list_facts(record: Rollback, canary: Canary | None) -> Iterator[tuple[str, str]]:
-    alert, timeline = _read_alert(record), record.timeline
+    alert = _read_alert(record)
+    timeline = record.timeline
     yield "Alert", alert.labels.get("alertname", "")
     yield "Value", _first_value(alert.annotations, _VALUE_ANNOTATIONS)
     yield "Threshold", _first_value(alert.annotations, _THRESHOLD_ANNOTATIONS)

@@ -17,7 +17,8 @@ _DEFAULT_DEADLINE_SECONDS = 600.0
 
 def find_standstills(facts: due.ReleaseFacts) -> Iterator[due.DueNotice]:
     """A release that has not begun has no record, so that of the last release keeps the delivery."""
-    canary, record = facts.canary, newest(facts.recent)
+    canary = facts.canary
+    record = newest(facts.recent)
     if record is None:
         return
     if account := standstills.describe_invalid_spec(canary):

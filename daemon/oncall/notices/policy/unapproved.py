@@ -14,7 +14,8 @@ def lacks_approval(record: CanaryRevision, canary: Canary, profile: GateProfile 
     """An undo needs none, because its version has served before (invariant 15)."""
     if canary.has_controller or record.milestones.is_undo or profile is None or not profile.enforce:
         return False
-    approval, has_passed = canary.approval, has_passed_gates(record, canary)
+    approval = canary.approval
+    has_passed = has_passed_gates(record, canary)
     people = approval.by if approval is not None and approval.revision == record.revision else ()
     return not has_passed and len(people) < profile.promotion.approvals
 

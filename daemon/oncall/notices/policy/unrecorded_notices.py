@@ -50,7 +50,8 @@ def build_notice(
 
     All replicas compute the same ``dedup_key``, so an incident service opens one incident.
     """
-    request, canary = snapshot.request, snapshot.canary
+    request = snapshot.request
+    canary = snapshot.canary
     if request is None or canary is None:
         return None
     decision = evaluation.evaluate_active(snapshot)

@@ -65,9 +65,13 @@ def _sum_up(course: Iterable[Period], span: ChartRange) -> dict[str, Any] | None
         return None
     series: dict[str, Any] = {name: {"canary": [], "stable": []} for name in _SERIES}
     for periods in by_point:
-        canary, stable, seconds = Counts(), Counts(), 0
+        canary = Counts()
+        stable = Counts()
+        seconds = 0
         for one in periods:
-            canary, stable, seconds = canary.add(one.canary), stable.add(one.stable), seconds + one.end - one.start
+            canary = canary.add(one.canary)
+            stable = stable.add(one.stable)
+            seconds = seconds + one.end - one.start
         for name, read in _SERIES.items():
             for side, counts in (("canary", canary), ("stable", stable)):
                 series[name][side].append(round_figure(read(counts, seconds)) if seconds > 0 else None)

@@ -90,12 +90,14 @@ def diagnose(facts: StatusFacts) -> CanaryHealth:
     deciding = (finding for finding in findings if finding.decides_pipeline or not facts.is_for_pipeline)
     lead = next((finding for finding in deciding if finding.state is not None), None)
     state = (lead.state if lead is not None else None) or facts.usual_state
-    usual, course = progress.describe(facts), ""
+    usual = progress.describe(facts)
+    course = ""
     if state not in NEEDS_ATTENTION:
         course = _join(usual.story or ("" if findings else NO_PROBLEM), *progress.list_assurances(facts))
 
     if lead is not None:
-        since, (step, *others) = lead.since, lead.account.advice
+        since = lead.since
+        (step, *others) = lead.account.advice
     else:
         since = facts.canary.analysis_started_at if state is HealthState.PROGRESSING else None
         step, *others = _choose_advice(usual.advice, findings)

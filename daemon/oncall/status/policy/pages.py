@@ -39,7 +39,8 @@ def find_pages(
     has_empty_routes: bool,
 ) -> dict[str, list[Account]]:
     """The incidents about the latest release that a new pager would get now, apart from those of rollbacks."""
-    canary, latest = destinations.canary, newest(revisions)
+    canary = destinations.canary
+    latest = newest(revisions)
     facts = ReleaseFacts(
         now=now,
         canary=canary,

@@ -19,7 +19,8 @@ def is_of_present_release(record: Rollback, canary: Canary | None, revisions: It
     if canary is None or canary.revision != record.revision:
         # A request that names no revision gets the present one when a daemon accepts it.
         return canary is not None and not record.revision and not record.is_finished
-    analysis, ended_at = find_analysis(record, revisions), record.timeline.completed_at
+    analysis = find_analysis(record, revisions)
+    ended_at = record.timeline.completed_at
     is_retried = (
         ended_at is not None and analysis is not None and analysis.began_at > record.started_at + MIN_RUN_INTERVAL
     )

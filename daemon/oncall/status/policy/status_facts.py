@@ -80,7 +80,8 @@ class StatusFacts:
     @property
     def has_pending_version(self) -> bool:
         """Whether the workload has a new version that the controller has not noticed."""
-        workload, stable = self.workload, self.stable
+        workload = self.workload
+        stable = self.stable
         is_stable = workload is not None and stable is not None and workload.has_version_of(stable)
         return is_template_replaced(self.record, workload) and not is_stable
 
@@ -157,7 +158,8 @@ class StatusFacts:
 
     def find_entry_time(self, kind: EntryKind, prefixes: Collection[str]) -> datetime.datetime | None:
         """The time of the last timeline entry whose key has one of the ``prefixes``, of which there can be many."""
-        wanted, lengths = set(prefixes), set(map(len, prefixes))
+        wanted = set(prefixes)
+        lengths = set(map(len, prefixes))
         entries = (entry for record in self.revisions for entry in record.timeline if entry.kind is kind)
         times = (entry.at for entry in entries if any(entry.key[:length] in wanted for length in lengths))
         return max(times, default=None)

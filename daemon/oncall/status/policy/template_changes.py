@@ -16,7 +16,8 @@ _COPY_SUFFIX = "-primary"
 
 def describe_changes(old: _Json, new: _Json) -> list[str]:
     """One line for each change, the images first."""
-    before, after = _containers(old), _containers(new)
+    before = _containers(old)
+    after = _containers(new)
     if len(before) == len(after) == 1:
         before = dict(zip(after, before.values(), strict=True))  # two Deployments can name theirs differently
     lines = [f"container {name}: added, with {one.get('image')}" for name, one in after.items() if name not in before]
@@ -40,7 +41,8 @@ def _by_name(entries: object) -> dict[str, _Json]:
 
 
 def _compare_images(old: _Json, new: _Json) -> Iterator[str]:
-    before, after = str(old.get("image")), str(new.get("image"))
+    before = str(old.get("image"))
+    after = str(new.get("image"))
     if before != after:
         folder = before[: before.rfind("/") + 1]
         shared = len(folder) if folder == after[: after.rfind("/") + 1] else 0
@@ -48,9 +50,11 @@ def _compare_images(old: _Json, new: _Json) -> Iterator[str]:
 
 
 def _compare_variables(old: _Json, new: _Json) -> Iterator[str]:
-    before, after = _by_name(old.get("env")), _by_name(new.get("env"))
+    before = _by_name(old.get("env"))
+    after = _by_name(new.get("env"))
     for name in after | before:
-        first, second = before.get(name), after.get(name)
+        first = before.get(name)
+        second = after.get(name)
         has_same_source = _is_same(at(first, "valueFrom"), at(second, "valueFrom"))
         if first is None or second is None or first.get("value") != second.get("value") or not has_same_source:
             yield f"variable {name}: {_describe_value(first)} -> {_describe_value(second)}"
@@ -66,10 +70,12 @@ def _describe_value(variable: _Json | None) -> str:
 
 
 def _compare_arguments(old: _Json, new: _Json) -> Iterator[str]:
-    before, after = _list_arguments(old), _list_arguments(new)
+    before = _list_arguments(old)
+    after = _list_arguments(new)
     for change, old_start, old_end, new_start, new_end in difflib.SequenceMatcher(None, before, after).get_opcodes():
         if change != "equal":
-            first, second = " ".join(before[old_start:old_end]), " ".join(after[new_start:new_end])
+            first = " ".join(before[old_start:old_end])
+            second = " ".join(after[new_start:new_end])
             yield f"argument {first or '(none)'} -> {second or '(none)'}"
 
 

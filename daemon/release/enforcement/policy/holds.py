@@ -58,7 +58,9 @@ class NextHold:
 
 
 def find_next_hold(facts: HoldFacts) -> NextHold:
-    canary, verdict, old = facts.canary, facts.verdict, facts.canary.current_hold
+    canary = facts.canary
+    verdict = facts.verdict
+    old = facts.canary.current_hold
     cause = _find_cause(facts, old)
     if cause is None and not verdict.has_no_ready_pod:
         return _end(facts, old)
@@ -100,7 +102,8 @@ def _note_capacity(facts: HoldFacts, hold: Hold) -> Hold:
 
 def _find_cause(facts: HoldFacts, old: Hold | None) -> Cause | None:
     """A person who has ended a hold has accepted a difference. Only a new strike or lost sight holds it again."""
-    verdict, sight = facts.verdict, facts.verdict.memory.sight
+    verdict = facts.verdict
+    sight = facts.verdict.memory.sight
     of_suspect = Cause.STRIKE if verdict.is_struck else Cause.LOST_SIGHT if sight.lost_since else Cause.SUSPICION
     is_only_copy = facts.stable is not None and not facts.stable.can_serve
     if is_only_copy or facts.is_overruled or facts.is_taken_over:
@@ -177,7 +180,8 @@ def _end(facts: HoldFacts, old: Hold | None) -> NextHold:
     """The decision of a person stays until the release ends."""
     if old is None:
         return NextHold(None)
-    canary, advance = facts.canary, facts.canary.advance_request
+    canary = facts.canary
+    advance = facts.canary.advance_request
     cause = old.cause if facts.verdict.is_struck or old.cause is Cause.LOST_SIGHT else Cause.SUSPICION
     rest = Hold(old.release, old.since, old.evidence, ended_by=old.ended_by, cause=cause) if old.ended_by else None
     is_advanced = advance is not None and advance.by not in {"", REQUESTED_BY} and advance.revision == canary.revision

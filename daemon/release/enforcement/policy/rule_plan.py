@@ -51,7 +51,8 @@ class RulePlan:
 
 
 def plan_rules(facts: RuleFacts) -> RulePlan:
-    limit, stored = facts.limit, facts.stored or ()
+    limit = facts.limit
+    stored = facts.stored or ()
     # In a strike, Argo Rollouts writes the weight itself. Opt-in rules stay for as long as others reach the canary too.
     is_left_to_controller = facts.canary.progress is not None and limit.find(Cause.STRIKE) is not None
     is_at_zero = not facts.weight or (limit.weight == 0 and not is_left_to_controller)
@@ -105,7 +106,8 @@ def _keeps_weights(facts: RuleFacts, route: Route) -> bool:
     The stage driver, a person's request and a controller set weights themselves. A controller writes the object that it
     has created. If it has created none, any route can be its own.
     """
-    canary, request = facts.canary, facts.canary.advance_request
+    canary = facts.canary
+    request = facts.canary.advance_request
     if facts.stored is None or facts.is_taken_over or canary.stage_driven:
         return False
     if not canary.has_controller:

@@ -51,7 +51,8 @@ def is_running(canary: Canary) -> bool:
 
 def plan_suspension(facts: RestFacts) -> Suspension | None:
     """The suspension that the ``Canary`` must have. One that waits only for the gate stays until ``lift``."""
-    canary, present = facts.canary, facts.canary.current_suspension
+    canary = facts.canary
+    present = facts.canary.current_suspension
     if is_stopped_by_freeze(facts):
         return _suspend_for_freeze(facts)
     if not is_running(canary):
@@ -67,7 +68,8 @@ def plan_suspension(facts: RestFacts) -> Suspension | None:
 
 def plan_after_refusal(facts: RestFacts) -> Suspension | None:
     """Flagger has asked for a higher weight, and the gate was closed. At 0%, it has just run the team's webhooks."""
-    canary, present = facts.canary, facts.canary.current_suspension
+    canary = facts.canary
+    present = facts.canary.current_suspension
     is_possible = is_running(canary) and facts.is_at_zero and _may_suspend(facts)
     if not (_rests_at_gate(canary) and is_possible) or (present is not None and present.switch is not None):
         return None
@@ -76,7 +78,8 @@ def plan_after_refusal(facts: RestFacts) -> Suspension | None:
 
 def is_stopped_by_freeze(facts: RestFacts) -> bool:
     """A release that has users keeps Flagger's checks, if Flagger asks Pullback before each step."""
-    canary, freeze = facts.canary, facts.canary.freeze
+    canary = facts.canary
+    freeze = facts.canary.freeze
     if freeze is None or not freeze.holds or canary.phase not in _SUSPENDABLE or canary.suspended or canary.deleting:
         return False
     if not is_running(canary):
@@ -87,7 +90,8 @@ def is_stopped_by_freeze(facts: RestFacts) -> bool:
 
 def _suspend_for_freeze(facts: RestFacts) -> Suspension:
     """With ``spec.suspend``, Flagger neither repairs its Service, nor sees a new ConfigMap behind a weight."""
-    canary, present = facts.canary, facts.canary.suspension
+    canary = facts.canary
+    present = facts.canary.suspension
     switch = present.switch if present is not None else None
     has_sources = facts.workload is not None and facts.workload.config_sources != NO_SOURCES
     if present is not None and present.is_undone:
@@ -105,7 +109,8 @@ def awaits_gate(facts: RestFacts) -> bool:
 
 def must_wait(facts: RestFacts) -> bool:
     """Whether a suspended release stays so without an answer of its gate. A deployment can have removed that gate."""
-    canary, copy = facts.canary, facts.canary.webhook_copy
+    canary = facts.canary
+    copy = facts.canary.webhook_copy
     if copy is None or can_hold(canary) or not copy.find_lost(canary.own_webhooks):
         return False
     return facts.limit.is_paused or not copy.is_reported  # until that report, the webhooks return by themselves
@@ -135,7 +140,8 @@ def _is_failing(facts: RestFacts) -> bool:
 
 
 def _keeps_at_zero(facts: RestFacts) -> bool:
-    canary, hold = facts.canary, facts.canary.current_hold
+    canary = facts.canary
+    hold = facts.canary.current_hold
     repeats_webhook = canary.has_team_webhook(WebhookType.PRE_ROLLOUT)
     if not facts.is_at_zero:
         return False
@@ -174,7 +180,8 @@ def _suspend(facts: RestFacts, *, has_passed_start: bool) -> Suspension:
 
     Pullback watches no ConfigMap, and may not read a Secret.
     """
-    canary, workload = facts.canary, facts.workload
+    canary = facts.canary
+    workload = facts.workload
     is_plain = workload is not None and workload.config_sources == NO_SOURCES and not workload.pending_rollout
     may_blind = is_plain and facts.is_template_known and not canary.declares_suspension
     switch = Switch.SUSPEND if may_blind else Switch.READY_THRESHOLD

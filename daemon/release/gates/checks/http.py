@@ -78,7 +78,8 @@ def _parse_status(value: Any) -> StatusRange:
     if found["class"]:
         low = int(found["class"]) * 100
         return low, low + 99
-    low, high = int(found["low"]), int(found["high"] or found["low"])
+    low = int(found["low"])
+    high = int(found["high"] or found["low"])
     if low > high:
         raise ValueError(f"expected the lower status first, got {value!r}")
     return low, high
@@ -329,7 +330,8 @@ class Expectation:
     def _check_latency(self, response: Response) -> str:
         if self.latency is None or response.seconds <= self.latency:
             return ""
-        limit, got = self.latency * 1000, response.seconds * 1000
+        limit = self.latency * 1000
+        got = response.seconds * 1000
         return f"expected {response.status} within {limit:.0f} ms, got it after {got:.0f} ms"
 
 

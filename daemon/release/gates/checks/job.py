@@ -87,7 +87,8 @@ def build_job(
     spec.setdefault("backoffLimit", 0)
     own_ttl = spec.get("ttlSecondsAfterFinished", round(ttl))
     spec["ttlSecondsAfterFinished"] = max(own_ttl, _MIN_TTL_SECONDS) if isinstance(own_ttl, int) else own_ttl
-    own_deadline, deadline = spec.get("activeDeadlineSeconds"), max(1, round(timeout))
+    own_deadline = spec.get("activeDeadlineSeconds")
+    deadline = max(1, round(timeout))
     spec["activeDeadlineSeconds"] = min(own_deadline, deadline) if isinstance(own_deadline, int) else deadline
     for field in ("initContainers", "containers"):
         containers = pod.get(field) or []
@@ -192,7 +193,9 @@ def _owner_references(target: CheckTarget) -> dict[str, Any]:
 
 KIND = "job"
 
-_MIN_INTERVAL_SECONDS, _MAX_INTERVAL_SECONDS, _INTERVAL_GROWTH = 0.25, 10.0, 1.5
+_MIN_INTERVAL_SECONDS = 0.25
+_MAX_INTERVAL_SECONDS = 10.0
+_INTERVAL_GROWTH = 1.5
 """Time between two reads of the Job."""
 
 _MAX_QUOTED_LOG_LENGTH = 200
@@ -300,7 +303,8 @@ class JobCheck:
         return max(0.0, (self._clock.now() - created) / datetime.timedelta(seconds=1) - 1.0)
 
     async def _build_result(self, job: Mapping[str, Any], completion: tuple[bool, str] | None) -> CheckResult:
-        name, namespace = job["metadata"]["name"], job["metadata"]["namespace"]
+        name = job["metadata"]["name"]
+        namespace = job["metadata"]["namespace"]
         log = await read_log_end(self._client, namespace, name, self._redactor) if self._options.quote_log else ""
         retry = f"run again: kubectl delete job {name} -n {namespace}"
         if cause := await self._find_other_cause(job, completion):

@@ -223,7 +223,8 @@ class PromqlCheck:
         return False
 
     async def _evaluate(self, queries: Queries, at: float | None = None) -> CheckResult:
-        options, unit = self._options, self._unit
+        options = self._options
+        unit = self._unit
         if queries.requests:
             requests = await self._query(queries.requests, at)
             least = options.sample.min if options.sample is not None else _MIN_REQUESTS

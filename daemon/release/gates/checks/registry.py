@@ -73,9 +73,11 @@ def parse_image(image: str) -> ImageReference:
     first, slash, rest = name.partition("/")
     # The first part is a host only if it has a dot or a port, or is localhost.
     if slash and ("." in first or ":" in first or first == "localhost"):
-        registry, path = first, rest
+        registry = first
+        path = rest
     else:
-        registry, path = DOCKER_HUB, name
+        registry = DOCKER_HUB
+        path = name
     repository, colon, tag = path.partition(":")
     registry = DOCKER_HUB if registry in DOCKER_HUB_HOSTS else registry
     if registry == DOCKER_HUB and "/" not in repository:
@@ -171,8 +173,10 @@ def _is_login_for(key: str, reference: ImageReference) -> bool:
     host, _, path = key.partition("/")
     if path and not f"{reference.repository}/".startswith(f"{path}/"):
         return False
-    (pattern, _, wanted_port), (name, _, port) = host.lower().partition(":"), reference.registry.lower().partition(":")
-    patterns, parts = pattern.split("."), name.split(".")
+    (pattern, _, wanted_port) = host.lower().partition(":")
+    (name, _, port) = reference.registry.lower().partition(":")
+    patterns = pattern.split(".")
+    parts = name.split(".")
     return (
         port == wanted_port
         and len(parts) == len(patterns)

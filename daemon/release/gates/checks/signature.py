@@ -167,7 +167,8 @@ class SignatureCheck:
         return f"expected {image.image} to be signed {self._signer()}, but cosign finds no such signature"
 
     def _arguments(self, image: ImageDigest) -> list[str]:
-        options, reference = self._options, parse_image(image.image)
+        options = self._options
+        reference = parse_image(image.image)
         arguments = [options.cosign, "verify"]
         if options.key is not None:
             arguments.append(f"--key={options.key}")
@@ -217,7 +218,8 @@ def _has_signature(verified: bytes) -> bool:
 
 def _copy_docker_config(source: pathlib.Path, target: pathlib.Path, images: Sequence[str]) -> None:
     """cosign knows no wildcards and no prefixes of paths, so such logins get an entry for each repository."""
-    document, logins = json.loads(source.read_bytes()), read_docker_config(source)
+    document = json.loads(source.read_bytes())
+    logins = read_docker_config(source)
     for reference in map(parse_image, images):
         login = find_login(logins, reference)
         if login is not None and login != logins.get(reference.registry):

@@ -39,7 +39,8 @@ _NAMES = "|".join(VARIABLES)
 # A variable in a document that can contain other dollar signs. A second dollar sign prevents the replacement.
 _VARIABLE = re.compile(rf"(?P<escape>\$)?\$(?:\{{(?P<braced>{_NAMES})\}}|(?P<plain>{_NAMES})(?![A-Za-z0-9_]))")
 
-_MAX_LEVELS, _MAX_VALUES = 60, 5_000
+_MAX_LEVELS = 60
+_MAX_VALUES = 5_000
 """Limits for documents. With YAML aliases, a small file can contain very many values."""
 
 

@@ -46,7 +46,8 @@ from daemon.util.parsing.lenient import at, mapping, text
 KIND = "workflow"
 
 _COMMIT = re.compile(r"[0-9a-f]{40}")
-_RUNS_PER_PAGE, _MAX_PAGES = 100, 10
+_RUNS_PER_PAGE = 100
+_MAX_PAGES = 10
 _MAX_PAGE_BYTES = 8 * 1024 * 1024
 """Each check run contains its output."""
 _MAX_NAMED_CHECKS = 10
@@ -150,7 +151,8 @@ class WorkflowCheck:
 
     async def _read_pod_template(self, target: CheckTarget) -> tuple[str, str]:
         """The value of the label or annotation, and its place for messages."""
-        source, name = self._options.commit, target.canary.workload
+        source = self._options.commit
+        name = target.canary.workload
         document = await self._client.get(DEPLOYMENTS, target.canary.workload_namespace, name)
         if read_deployment(document).template_hash != target.template_hash:
             raise _UndecidedError(f"the Deployment {name} has changed in the meantime")

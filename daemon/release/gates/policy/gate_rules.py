@@ -160,7 +160,8 @@ def repeat_recorded(snapshot: GateSnapshot, webhook_type: WebhookType) -> GateAn
 
 
 def _is_approved_after(snapshot: GateSnapshot, time: datetime.datetime) -> bool:
-    approval, record = snapshot.canary.approval, snapshot.record
+    approval = snapshot.canary.approval
+    record = snapshot.record
     if approval is None or record is None or approval.revision != snapshot.canary.revision:
         return False
     seen = record.annotations
@@ -237,7 +238,8 @@ def _check_limit(snapshot: GateSnapshot) -> GateAnswer | None:
 
 def _check_sample(snapshot: GateSnapshot) -> GateAnswer | None:
     """The verdict on an earlier step says nothing about this one (invariant 23)."""
-    check, weight = snapshot.record.detection if snapshot.record is not None else None, snapshot.weight or 0.0
+    check = snapshot.record.detection if snapshot.record is not None else None
+    weight = snapshot.weight or 0.0
     if check is None or check.verdict.sampled_weight is None or not exceeds(weight, check.verdict.sampled_weight):
         return None
     if snapshot.canary.is_hold_ended or snapshot.is_revert or snapshot.now - check.at >= _SAMPLE_WAIT:
@@ -248,7 +250,8 @@ def _check_sample(snapshot: GateSnapshot) -> GateAnswer | None:
 
 def _check_step_weight(snapshot: GateSnapshot) -> GateAnswer | None:
     """From a weight that is not in ``stepWeights``, Flagger continues with 100%, and asks no promotion gate before."""
-    canary, weight = snapshot.canary, snapshot.weight
+    canary = snapshot.canary
+    weight = snapshot.weight
     if not (canary.uses_step_weights and canary.weight_steps) or weight is None or is_same_weight(weight, 0):
         return None
     if any(is_same_weight(weight, step) for step in canary.weight_steps):

@@ -79,7 +79,8 @@ def _find_last_pass(profile: GateProfile, record: CanaryRevision) -> datetime.da
 
 def _has_passed_before_strike(stages: Sequence[Stage], stage: Stage, record: CanaryRevision) -> bool:
     """A strike sends the canary through its steps again. A stage that it has served and left needs no second soak."""
-    verdict, weights = read_verdict(record), record.weights
+    verdict = read_verdict(record)
+    weights = record.weights
     times = [strike.at for strike in verdict.strikes] + [recovery.cut_at for recovery in verdict.memory.recoveries]
     for place, (last, following) in enumerate(itertools.pairwise(weights), 1):
         has_advanced = following.weight > last.weight and any(following.since <= at for at in times)

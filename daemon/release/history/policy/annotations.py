@@ -44,7 +44,8 @@ def _describe_changes(before: AnnotationRecord, after: AnnotationRecord, canary:
         reason = f": {canary.paused_reason}" if canary.paused_reason else ""
         paused = f"paused by {canary.paused_by or 'a person'}{reason}" if canary.paused else str(canary.freeze)
         yield ("paused", paused) if after.paused else ("resumed", _describe_resumption(canary))
-    advance, approval = canary.advance_request, canary.approval or _NO_APPROVAL
+    advance = canary.advance_request
+    approval = canary.approval or _NO_APPROVAL
     is_new = after.advance not in {before.advance, after.stale_advance}
     if advance is not None and advance.revision in {"", canary.revision} and is_new:
         person = advance.by or "an unnamed person"
@@ -81,7 +82,8 @@ def is_advance_outdated(record: CanaryRevision | None, canary: Canary) -> bool:
 
 def is_advance_for_revision(record: CanaryRevision | None, canary: Canary) -> bool:
     """Whether an ``advance-to`` without a revision was written during this revision, and so is for it."""
-    value, recorded = unbound_advance(canary), _read_recorded(record, canary)
+    value = unbound_advance(canary)
+    recorded = _read_recorded(record, canary)
     return bool(value) and recorded.advance == value and recorded.stale_advance != value
 
 

@@ -7,7 +7,9 @@ from collections.abc import Iterable
 from daemon.model.comparison import Answers, Counts, Period, Row
 from daemon.model.measurements import EndpointCounters, RequestCounters
 
-MAX_ENDPOINTS, MAX_STATUSES, MAX_PERIODS = 5, 4, 60
+MAX_ENDPOINTS = 5
+MAX_STATUSES = 4
+MAX_PERIODS = 60
 
 
 def count(counters: RequestCounters | EndpointCounters) -> Counts:
@@ -42,7 +44,8 @@ def _add_answers(known: Answers, counters: RequestCounters | EndpointCounters) -
 
 def _measure_difference(row: Row) -> tuple[float, int]:
     """The harmed requests that stable does not explain. A second of added waiting counts like one of them."""
-    new, old = row.canary.counts, row.stable.counts
+    new = row.canary.counts
+    old = row.stable.counts
     harmed = new.harmed - new.requests * (old.harmed_share or 0)
     waited = new.milliseconds - new.timed * old.mean_milliseconds if old.mean_milliseconds is not None else 0
     return max(0, harmed) + max(0, waited) / 1000, new.requests
@@ -58,7 +61,8 @@ def add_period(course: tuple[Period, ...], period: Period) -> tuple[Period, ...]
             return (periods[index + 1].end - start) / max(1, period.end - start)
 
         index = min(range(MAX_PERIODS), key=relative_length)
-        first, second = periods[index], periods.pop(index + 1)
+        first = periods[index]
+        second = periods.pop(index + 1)
         periods[index] = Period(
             first.start, second.end, first.canary.add(second.canary), first.stable.add(second.stable)
         )

@@ -146,7 +146,8 @@ def _return_to_pending(record: CanaryRevision, observed: RevisionObservation) ->
 def _start_analysis(
     record: CanaryRevision, records: tuple[CanaryRevision, ...], observed: RevisionObservation
 ) -> CanaryRevision:
-    canary, workload = observed.canary, observed.workload
+    canary = observed.canary
+    workload = observed.workload
     if canary.phase not in ANALYSED_PHASES or not canary.revision or workload is None:
         return record
     bound = next((one for one in records if one.revision == canary.revision), None)
@@ -282,7 +283,8 @@ def _reset_annotations(record: CanaryRevision, canary: Canary) -> AnnotationReco
 def _end_revision(
     record: CanaryRevision, records: tuple[CanaryRevision, ...], observed: RevisionObservation
 ) -> CanaryRevision:
-    canary, workload = observed.canary, observed.workload
+    canary = observed.canary
+    workload = observed.workload
     if record.is_ended or _is_outdated(record, canary):
         return record
     if _is_analysed(record, canary):
@@ -332,7 +334,8 @@ def _was_withdrawn(record: CanaryRevision, observed: RevisionObservation) -> boo
 
 def _end_release_by_deployment(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
     """A person or a pipeline ends a release without a controller, usually with one ``helm upgrade``."""
-    canary, stable = observed.canary, observed.stable
+    canary = observed.canary
+    stable = observed.stable
     if canary.has_controller or canary.phase is not CanaryPhase.AT_ZERO or stable is None:
         return record
     if _is_taken_over(record, observed):
@@ -379,7 +382,8 @@ def _record_revert(record: CanaryRevision, observed: RevisionObservation) -> Can
 
 def _has_stable_returned(record: CanaryRevision, observed: RevisionObservation) -> bool:
     """Without a controller, a commit can give stable its previous version back, with no release that shows it."""
-    stable, workload = observed.stable, observed.workload
+    stable = observed.stable
+    workload = observed.workload
     if stable is None or record.revision != observed.canary.revision or not record.stable_content:
         return False
     # The cache of this replica can still have stable as it was before the promotion.
@@ -473,7 +477,8 @@ def _record_closing(record: CanaryRevision, observed: RevisionObservation) -> Ca
 
 def _record_opt_in_rules(record: CanaryRevision, observed: RevisionObservation) -> CanaryRevision:
     """Replicas with different caches must not overwrite each other, so outdated routes do not count."""
-    rules, kept = observed.opt_in_rules, _list_kept_rules(record, observed.statuses)
+    rules = observed.opt_in_rules
+    kept = _list_kept_rules(record, observed.statuses)
     is_current = _is_analysed(record, observed.canary)
     is_newer = observed.version != record.opt_in_version and not _is_older(observed.version, record.opt_in_version)
     if rules is None or (rules, kept) == (record.opt_in_rules, record.kept_rules) or not (is_current and is_newer):

@@ -30,7 +30,8 @@ _SEPARATORS = frozenset({EntryKind.STAGE, EntryKind.PHASE})
 
 def add_entry(record: CanaryRevision, entry: TimelineEntry) -> CanaryRevision:
     """The record with this entry, or with a higher count of the same entry."""
-    text, key = " ".join(entry.text.split())[:MAX_ENTRY_LENGTH], _limit_key(entry.key)
+    text = " ".join(entry.text.split())[:MAX_ENTRY_LENGTH]
+    key = _limit_key(entry.key)
     entry = dataclasses.replace(entry, text=text, key=key)
     entries = list(record.timeline)
     index = None if entry.kind in _SEPARATORS else _find_same(entries, entry)
@@ -63,7 +64,8 @@ def _limit_key(key: str) -> str:
 
 def merge_entries(entry: TimelineEntry, repeated: TimelineEntry) -> TimelineEntry:
     """One entry for both, with the latest text and the sum of the counts."""
-    last, repeated_last = _last_time(entry), _last_time(repeated)
+    last = _last_time(entry)
+    repeated_last = _last_time(repeated)
     text = repeated.text if repeated_last >= last else entry.text
     return dataclasses.replace(entry, text=text, count=entry.count + repeated.count, last_at=max(last, repeated_last))
 

@@ -21,7 +21,8 @@ def find_before(
     name: str, workload: Workload, history: ConfigHistory, observed: Observation, stable_digest: str
 ) -> ConfigMap | None:
     """What the ConfigMap had just before the release. None if that is the recorded content of stable."""
-    live, kept = observed.config_maps[name], observed.copies.get(stable_digest)
+    live = observed.config_maps[name]
+    kept = observed.copies.get(stable_digest)
     is_tracked = not observed.is_shared(name)
     has_same_template = history.serving is not None and workload.has_checksums_of(history.serving)
     if (is_tracked and has_same_template) or _is_of_other_release(name, live.digest, workload, history):

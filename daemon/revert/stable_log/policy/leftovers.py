@@ -79,7 +79,8 @@ def _find_replacement(leftover: Leftover, observed: Observation) -> datetime.dat
 
 def _is_present(change: ConfigChange, observed: Observation) -> bool:
     """Whether the ConfigMap still has the values of the change. Its other keys can have changed since."""
-    live, released = observed.config_maps[change.name], observed.copies.get(change.after)
+    live = observed.config_maps[change.name]
+    released = observed.copies.get(change.after)
     if released is None or not change.keys:
         return live.digest == change.after
     return set(change.keys).isdisjoint(live.list_changed_keys(released))

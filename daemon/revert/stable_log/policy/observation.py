@@ -56,7 +56,8 @@ class Observation:
         if self.stable is None or not controller_of(self.canary).traits.copies_to_stable:
             return self.workload
         # Other clients can change the spec of Flagger's primary. So another spec counts only in a later commit.
-        workload, primary = self.workload, self.stable
+        workload = self.workload
+        primary = self.stable
         checksums = {read_annotations_hash(side.content_hash) for side in (workload, primary)}
         return workload if len(checksums) == 1 and not is_new_version(workload, primary) else None
 

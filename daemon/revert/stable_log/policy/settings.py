@@ -33,7 +33,8 @@ def goes_back(new: Version, replaced: Version, earlier: Version, contents: Mappi
     if not all(read):
         return False  # one has no settings, or no copy
     new_lines, replaced_lines, earlier_lines = map(set, filter(None, read))
-    released, remaining = replaced_lines ^ earlier_lines, new_lines ^ earlier_lines
+    released = replaced_lines ^ earlier_lines
+    remaining = new_lines ^ earlier_lines
     has_no_other_key = {key for key, _ in remaining} <= {key for key, _ in released}
     is_closer = len(remaining) < len(released) or not replaced.has_images_of(earlier)
     return new.has_images_of(earlier) and has_no_other_key and is_closer

@@ -64,7 +64,9 @@ class HistoryUpdate:
     # -- releases
 
     def _follow_stable(self) -> None:
-        observed, candidate, release = self.observed, self.history.candidate, self.observed.stable_release
+        observed = self.observed
+        candidate = self.history.candidate
+        release = self.observed.stable_release
         if candidate is not None and self._is_promoted(candidate):
             self.history = replace(self.history, candidate=None, is_stopped=False)
             self._promote(candidate)
@@ -78,14 +80,16 @@ class HistoryUpdate:
 
     def _is_promoted(self, candidate: RecordedVersion) -> bool:
         """The next release can have begun before the promotion was observed."""
-        canary, serving = self.observed.canary, self.history.serving
+        canary = self.observed.canary
+        serving = self.history.serving
         has_new_name = serving is not None and canary.promoted_revision == candidate.revision != serving.revision
         is_overtaken = has_new_name and not self.observed.stable_release
         return canary.has_controller and (candidate.release == self.observed.stable_release or is_overtaken)
 
     def _promote(self, promoted: RecordedVersion) -> None:
         self._accept_partial(promoted)
-        earlier, serving = self.history.stable, self._serving
+        earlier = self.history.stable
+        serving = self._serving
         if promoted.version.matches(serving.version):
             # Restarts must not push the way back out of the history.
             promoted = replace(
@@ -110,7 +114,8 @@ class HistoryUpdate:
 
     def _note_partial(self) -> None:
         """The canary's release has changed the content, so the revert of that release must restore it too."""
-        serving, candidate = self._serving, self._candidate
+        serving = self._serving
+        candidate = self._candidate
         released = {(change.name, change.after) for change in candidate.changes}
         has_content = any((change.name, change.after) in released for change in self.history.list_sole_changes())
         if has_content and not candidate.version.has_images_of(serving.version):
@@ -118,7 +123,8 @@ class HistoryUpdate:
 
     def _accept_partial(self, promoted: RecordedVersion) -> None:
         """A fix can follow that release. Content that has served for a day before the next one began is wanted."""
-        serving, candidate = self._serving, self._candidate
+        serving = self._serving
+        candidate = self._candidate
         began_at = candidate.recorded_at if candidate.version.has_images_of(promoted.version) else self.observed.now
         if serving.is_partial and began_at - serving.recorded_at > leftovers.ACCEPTED_AFTER:
             self._replace_serving(replace(serving, is_partial=False))
@@ -151,7 +157,9 @@ class HistoryUpdate:
 
     def _note_pruned(self) -> None:
         """A tool deletes the ConfigMap with the earlier name when it deploys the canary. Stable still needs it."""
-        observed, candidate, serving = self.observed, self.history.candidate, self._serving
+        observed = self.observed
+        candidate = self.history.candidate
+        serving = self._serving
         if candidate is None or self.history.is_stopped or observed.canary.tracked_configs:
             return
         deleted = {name for name, live in observed.config_maps.items() if live.digest == ABSENT}
@@ -170,7 +178,8 @@ class HistoryUpdate:
 
     def _list_unpromoted(self) -> list[ConfigChange]:
         """What the candidate has written into the ConfigMaps of stable, unless stable has got it as a version."""
-        candidate, serving = self._candidate, self._serving
+        candidate = self._candidate
+        serving = self._serving
         # Without a controller, the candidate outlasts its promotion, and also the revert of that promotion.
         if serving.recorded_at > candidate.recorded_at:
             return []
@@ -184,7 +193,8 @@ class HistoryUpdate:
 
     def _is_taken_back(self, change: ConfigChange) -> bool:
         """The commit that does so can have a later stamp. One more stamp alone takes nothing back."""
-        before, live = self.contents.get(change.before), self.observed.config_maps.get(change.name)
+        before = self.contents.get(change.before)
+        live = self.observed.config_maps.get(change.name)
         if before is None or live is None:
             return False
         released = self.contents.get(change.after, ConfigMap({}))
@@ -192,7 +202,8 @@ class HistoryUpdate:
         return has_earlier_settings or live.digest == change.before
 
     def _needs_description(self) -> bool:
-        observed, known = self.observed, self._candidate
+        observed = self.observed
+        known = self._candidate
         if known.release != observed.canary.release:
             return True
         if not observed.is_running:
@@ -208,7 +219,8 @@ class HistoryUpdate:
 
     def find_deployed(self) -> RecordedVersion | None:
         """The version of the workload that a revert writes, also if Flagger has not noticed it yet."""
-        observed, history = self.observed, self.history
+        observed = self.observed
+        history = self.history
         if not observed.canary.has_controller:
             return history.serving
         known = history.find(observed.canary.release)
@@ -236,7 +248,8 @@ class HistoryUpdate:
         )
 
     def _read_version(self, workload: Workload) -> Version:
-        sources, live = workload.config_sources, self.observed.config_maps
+        sources = workload.config_sources
+        live = self.observed.config_maps
         digests = {name: live[name].digest if name in live else UNKNOWN for name in sources.config_maps}
         _, _, tracked_secrets = self.observed.canary.config_digests.partition("/")
         secrets = (tracked_secrets or None) if sources.secrets else ""
@@ -244,7 +257,8 @@ class HistoryUpdate:
 
     def _leave_out_undone(self, workload: Workload, version: Version) -> Version:
         """An undo of only the pod template stands for the whole earlier version. The newer content is a leftover."""
-        serving, last_good = self._serving, self._last_good
+        serving = self._serving
+        last_good = self._last_good
         if not workload.has_checksums_of(last_good) or workload.has_checksums_of(serving):
             return version
         earlier = last_good.version.config_maps
@@ -256,7 +270,8 @@ class HistoryUpdate:
         )
 
     def _find_change(self, name: str, digest: str, workload: Workload) -> ConfigChange | None:
-        observed, stable_digests = self.observed, self._serving.version.config_maps
+        observed = self.observed
+        stable_digests = self._serving.version.config_maps
         is_renamed = name not in stable_digests
         before = _find_renamed(name, stable_digests, workload) if is_renamed else stable_digests[name]
         if before == digest or UNKNOWN in {before, digest}:
@@ -267,7 +282,8 @@ class HistoryUpdate:
             before = just_before.digest
         if before == digest:
             return None
-        old, new = self.contents.get(before), self.contents.get(digest)
+        old = self.contents.get(before)
+        new = self.contents.get(digest)
         keys = new.list_changed_keys(old) if old is not None and new is not None else []
         write = observed.config_maps[name].find_write(keys)
         written_at = write.at if write is not None else observed.now
@@ -276,7 +292,8 @@ class HistoryUpdate:
 
     def _is_undo(self, version: Version, *, is_named_undo: bool) -> bool:
         """``is_named_undo``: the controller's names show an undo. They decide where the content is unknown."""
-        serving, previous = self._serving.version, self.history.previous
+        serving = self._serving.version
+        previous = self.history.previous
         if UNKNOWN in {*version.config_maps.values(), *serving.config_maps.values()}:
             return is_named_undo
         if version.matches(serving):
@@ -307,7 +324,8 @@ class HistoryUpdate:
     # -- between releases
 
     def _follow_leftover(self) -> None:
-        leftover, observed = self.history.leftover, self.observed
+        leftover = self.history.leftover
+        observed = self.observed
         if leftover is None:
             return
         if not leftovers.is_accepted(leftover, observed):
@@ -320,7 +338,8 @@ class HistoryUpdate:
 
     def _follow_other_changes(self) -> None:
         """Content that has stood for a while without a release is what the service runs with."""
-        observed, history = self.observed, self.history
+        observed = self.observed
+        history = self.history
         last = self._candidate if observed.is_running else self._serving
         left = {change.name for change in history.left_changes}
         for name, digest in last.version.config_maps.items():
@@ -333,7 +352,8 @@ class HistoryUpdate:
                 self._note_other_change(name, digest, live)
 
     def _can_be_release(self, name: str, digest: str) -> bool:
-        observed, candidate = self.observed, self.history.candidate
+        observed = self.observed
+        candidate = self.history.candidate
         if digest == UNKNOWN:
             return candidate is not None  # otherwise this read only makes up for a failed one
         # Content of another version is one half of its release or of an undo, whose pods can follow much later.

@@ -56,7 +56,8 @@ async def _plan_role(installation: Installation, namespace: str) -> list[Change]
 
 
 async def _plan_egress(installation: Installation, gateway: Gateway) -> list[Change]:
-    namespace, port = gateway.entry.namespace, gateway.entry.port
+    namespace = gateway.entry.namespace
+    port = gateway.entry.port
     pods = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}}}
     nodes = _NODES if at(gateway.pod.document, "spec", "hostNetwork") else ()
     rule = {"to": [pods, *nodes], "ports": [{"port": port, "protocol": "TCP"}]}

@@ -26,7 +26,9 @@ METRICS = {
 
 def describe_version(versions: Sequence[frozenset[Service]], routes: Sequence[Route], *, is_stable: bool) -> Version:
     """``versions``: the Services of canary and stable. Between releases, a route can have only the port of stable."""
-    services, ports, clusters = versions[is_stable], set(), set()
+    services = versions[is_stable]
+    ports = set()
+    clusters = set()
     for route in routes:
         name = f"{route.ref.kind.lower()}/{route.ref.namespace}/{route.ref.name}"
         for rule in route.rules:
@@ -48,7 +50,8 @@ def describe_series(gateway: Gateway, canary: Version, stable: Version, routes: 
         of_canary = {name for name, (_, service) in backends if service in canary.services}
         # Between releases, the canary Ingress can be missing.
         of_canary.update(map(traefik_ingresses.name_canary, of_stable))
-        canary, stable = canary._replace(ingress_backends=of_canary), stable._replace(ingress_backends=of_stable)
+        canary = canary._replace(ingress_backends=of_canary)
+        stable = stable._replace(ingress_backends=of_stable)
     return GatewaySeries(METRICS[gateway.pod.program], canary, stable, (gateway.entry.namespace,))
 
 
@@ -63,7 +66,8 @@ async def tells_versions_apart(prometheus: Endpoint, gateway: Gateway, stable: V
     """By default, Envoy Gateway counts all backends of a rule together. True if that is unknown."""
     if gateway.pod.program is not Program.ENVOY_GATEWAY:
         return True
-    entry, name = gateway.entry, at(gateway.pod.document, "metadata", "name")
+    entry = gateway.entry
+    name = at(gateway.pod.document, "metadata", "name")
     url = yarl.URL(f"http://{name}:{entry.port}{entry.path}")
     try:
         metrics = await prometheus.of_pod(entry.namespace, name, url).read_text(["envoy_cluster_"])
@@ -75,7 +79,8 @@ async def tells_versions_apart(prometheus: Endpoint, gateway: Gateway, stable: V
 
 def build_monitor(gateway: Gateway, scrape_seconds: int) -> dict[str, Any]:
     """The spec of a PodMonitor. It keeps only the counter, because a gateway can have very many series."""
-    entry, pod = gateway.entry, gateway.pod
+    entry = gateway.entry
+    pod = gateway.pod
     counter = gateway_series.ENVOY_COUNTERS if pod.program is Program.ENVOY_GATEWAY else METRICS[pod.program].counter
     endpoint: dict[str, Any] = {
         "path": entry.path.partition("?")[0],

@@ -80,7 +80,8 @@ class Flagger:
     )
 
     def commands(self, canary: Canary) -> ControllerCommands:
-        kind, namespace = canary.workload_kind.lower(), canary.workload_namespace
+        kind = canary.workload_kind.lower()
+        namespace = canary.workload_namespace
         restart = f"kubectl rollout restart {kind}/{shlex.quote(canary.workload)} -n {namespace}"
         # Flux removes the fields of every manager whose name begins with "kubectl". The failed revision would return.
         if canary.can_be_from_flux:
@@ -203,7 +204,8 @@ class Flagger:
         return canary.phase is CanaryPhase.SUCCEEDED
 
     def plan_revert(self, state: RevertState) -> RevertStep:
-        canary, skipped = state.canary, state.canary.analysis_skipped
+        canary = state.canary
+        skipped = state.canary.analysis_skipped
         if canary.promotion_failed:
             # All requests go to the pods of the target, and Flagger ignores a version that was stable before.
             return wait_for_rollout(state)
@@ -229,7 +231,9 @@ class Flagger:
 
     def has_revert_stalled(self, state: RevertState, now: datetime.datetime) -> bool:
         """Flagger does not run, Pullback does not answer its confirm-rollout webhook, or its next pass is far off."""
-        canary, workload, revert = state.canary, state.workload, state.workload.revert
+        canary = state.canary
+        workload = state.workload
+        revert = state.workload.revert
         # A revert that replaces no template undoes ConfigMaps or Secrets, which only Flagger copies.
         if revert is None or not revert.replaced_template_hash or has_ended(canary, workload):
             return False
@@ -253,7 +257,8 @@ def count_early_pods(state: RevertState) -> int:
 
     Flagger would start as many, and copies their number to the primary.
     """
-    canary, workload = state.canary, state.workload
+    canary = state.canary
+    workload = state.workload
     interval = formats.duration_or_default(canary.analysis_interval, _DEFAULT_INTERVAL_SECONDS)
     is_waiting = canary.phase is CanaryPhase.SUCCEEDED and state.skips_analysis and not has_ended(canary, workload)
     if state.stable is None or workload.replicas or not is_waiting or interval <= _SHORTEST_INTERVAL_SECONDS:
@@ -263,7 +268,8 @@ def count_early_pods(state: RevertState) -> int:
 
 def _plan_before_failed(state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
     """Shortens the progress deadline if pods are not ready, because Flagger then does not call its webhook."""
-    workload, zeroed_at = state.workload, state.record.timeline.zeroed_at
+    workload = state.workload
+    zeroed_at = state.record.timeline.zeroed_at
     is_stuck = workload is not None and workload.replicas > 0 and workload.ready_replicas < workload.replicas
     is_needed = state.has_unready_pods if state.is_urgent else is_stuck and state.options.shorten_progress_deadline
     if not (is_needed and zeroed_at and state.routes_at_zero):

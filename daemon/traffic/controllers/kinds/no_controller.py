@@ -110,7 +110,8 @@ class NoController:
 
     def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
         """Scales the canary down after zero is proved. Before that, users would get errors."""
-        workload, timeline = state.workload, state.record.timeline
+        workload = state.workload
+        timeline = state.record.timeline
         if state.options.policy is CleanupPolicy.KEEP:
             return finish_cleanup(state, cleanup, CleanupState.KEPT, "cleanup.policy is keep")
         if not state.routes_at_zero:

@@ -64,9 +64,12 @@ def _rules(spec: Mapping[str, Any], namespace: str) -> Iterator[Rule]:
 
 
 def _rule(section: str, index: int, path: str, pointer: str, body: Mapping[str, Any], namespace: str) -> Rule:
-    backends, mirrors = [], []
+    backends = []
+    mirrors = []
     for place, entry in enumerate(map(mapping, limit_entries(sequence(body.get("services"))))):
-        name, weight, at = text(entry.get("name")), entry.get("weight"), f"{pointer}/services/{place}"
+        name = text(entry.get("name"))
+        weight = entry.get("weight")
+        at = f"{pointer}/services/{place}"
         backend = Backend(namespace, name) if name else None
         if _is_mirror(section, entry):
             fraction = weight / 100 if type(weight) is int and 0 < weight < 100 else 1.0

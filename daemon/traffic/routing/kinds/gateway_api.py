@@ -52,7 +52,8 @@ class GatewayRoutes:
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:
         common = read_metadata(self.kind, document)
-        namespace, spec = common["ref"].namespace, common["spec"]
+        namespace = common["ref"].namespace
+        spec = common["spec"]
         rules = (_rule(index, body, namespace) for index, body in list_mappings(spec, _SECTION))
         return Route(
             **common,
@@ -92,7 +93,8 @@ GRPC_ROUTES = GatewayRoutes("GRPCRoute", (Resource(_GROUP, "v1", "grpcroutes", "
 
 def read_reference_grant(document: Mapping[str, Any]) -> ReferenceGrant:
     """The consent that a ReferenceGrant gives for Services. A ``to`` entry without a name means all Services."""
-    metadata, spec = mapping(document.get("metadata")), mapping(document.get("spec"))
+    metadata = mapping(document.get("metadata"))
+    spec = mapping(document.get("spec"))
     targets = [
         one for one in map(mapping, sequence(spec.get("to")))
         if text(one.get("kind")) == "Service" and one.get("group") in _CORE_GROUPS
@@ -116,7 +118,8 @@ def read_reference_grant(document: Mapping[str, Any]) -> ReferenceGrant:
 
 
 def _rule(index: int, body: Mapping[str, Any], namespace: str) -> Rule:
-    path, pointer = f"{_SECTION}[{index}]", f"/spec/{_SECTION}/{index}"
+    path = f"{_SECTION}[{index}]"
+    pointer = f"/spec/{_SECTION}/{index}"
     entries = limit_entries(sequence(body.get("backendRefs")))
     return Rule(
         section=_SECTION,
@@ -145,7 +148,8 @@ def _reference(entry: object) -> dict[str, Any]:
 
 
 def _backend(native: Mapping[str, Any], namespace: str) -> Backend | None:
-    name, owner = text(native.get("name")), native.get("namespace")
+    name = text(native.get("name"))
+    owner = native.get("namespace")
     if native.get("group") not in _CORE_GROUPS or native.get("kind") not in (None, "Service"):
         return None
     if not name or not isinstance(owner, str | None):
@@ -222,14 +226,16 @@ class _Patcher(BackendPatcher):
         backends."""
         if not any(_filter_mirrors({"filters": [original.value]}, "", "", "", None, self._route.ref.namespace)):
             return
-        holder, pointer = self._route.spec[_SECTION][rule.index], rule.pointer
+        holder = self._route.spec[_SECTION][rule.index]
+        pointer = rule.pointer
         backend = _BACKEND_FILTERS.fullmatch(original.field)
         if backend is not None:
             index = int(backend[1])
             entry = rule.backends[index] if index < len(rule.backends) else None
             if entry is None or entry.native != mapping(original.replaced_with).get(route_plan.BACKEND):
                 return
-            holder, pointer = holder["backendRefs"][index], entry.pointer
+            holder = holder["backendRefs"][index]
+            pointer = entry.pointer
             self._test_backend(entry)
         elif original.field != "filters":
             return

@@ -52,7 +52,8 @@ class VirtualServices:
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:
         common = read_metadata(self.kind, document)
-        namespace, spec = common["ref"].namespace, common["spec"]
+        namespace = common["ref"].namespace
+        spec = common["spec"]
         return Route(
             **common,
             cluster_domain=cluster_domain,
@@ -73,7 +74,8 @@ class VirtualServices:
 
 def read_subsets(document: Mapping[str, Any], cluster_domain: str) -> ServiceSubsets | None:
     """The subsets of a DestinationRule. ``None`` if its host is not a Service, or it has no subsets."""
-    metadata, spec = mapping(document.get("metadata")), mapping(document.get("spec"))
+    metadata = mapping(document.get("metadata"))
+    spec = mapping(document.get("spec"))
     namespace = text(metadata.get("namespace"))
     service = resolve_host(text(spec.get("host")), namespace, cluster_domain)
     subsets = {
@@ -94,7 +96,8 @@ def _rules(spec: Mapping[str, Any], namespace: str, cluster_domain: str) -> Iter
 
 
 def _rule(section: str, index: int, body: Mapping[str, Any], namespace: str, cluster_domain: str) -> Rule:
-    path, pointer = f"{section}[{index}]", f"/spec/{section}/{index}"
+    path = f"{section}[{index}]"
+    pointer = f"/spec/{section}/{index}"
     entries = limit_entries(sequence(body.get("route")))
     return Rule(
         section=section,

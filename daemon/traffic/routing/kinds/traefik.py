@@ -85,7 +85,8 @@ def _ingress_rules(spec: Mapping[str, Any], namespace: str) -> Iterator[Rule]:
         pointer = f"/spec/routes/{index}"
         entries = _entries(body, pointer, namespace)
         semantics = _ONLY_BACKEND if len(entries) == 1 else _WEIGHTED
-        path, match = f"routes[{index}]", body.get("match")
+        path = f"routes[{index}]"
+        match = body.get("match")
         yield Rule(
             "routes", index, path, pointer, entries, (), semantics, match=match, is_for_all=_is_for_all(text(match))
         )
@@ -135,7 +136,8 @@ def _mirrors(mirroring: Mapping[str, Any], namespace: str) -> Iterator[Mirror]:
     for index, entry in enumerate(map(mapping, limit_entries(sequence(mirroring.get("mirrors"))))):
         percent = entry.get("percent") or 0
         fraction = percent / 100 if type(percent) is int and 0 <= percent <= 100 else 1.0
-        path, pointer = f"mirroring.mirrors[{index}]", f"/spec/mirroring/mirrors/{index}"
+        path = f"mirroring.mirrors[{index}]"
+        pointer = f"/spec/mirroring/mirrors/{index}"
         yield Mirror(_backend(entry, namespace), fraction, path, pointer, entry, "mirrors", index)
 
 

@@ -12,10 +12,12 @@ from daemon.oncall.status.policy.status_facts import StatusFacts
 
 
 def find_leftover(facts: StatusFacts) -> Iterator[Finding]:
-    canary, leftover = facts.canary, facts.canary.configuration.leftover
+    canary = facts.canary
+    leftover = facts.canary.configuration.leftover
     if leftover is None:
         return
-    still_left, restore = config_maps.describe_left(canary), config_maps.advise_restore(canary)
+    still_left = config_maps.describe_left(canary)
+    restore = config_maps.advise_restore(canary)
     is_undo = facts.is_running and canary.is_way_back  # it is about to replace the stable pods
     pods = config_maps.describe_pods(canary, facts.stable)
     if pods is not None and (pages := tell_harm_after_rollback(facts)):

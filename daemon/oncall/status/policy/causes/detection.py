@@ -24,7 +24,8 @@ _EXPIRING = "Nobody renews its hold, so the weight can rise."
 
 def find_overrule(facts: StatusFacts) -> Iterator[Finding]:
     """A finding that a person has accepted needs no action, and fails no pipeline."""
-    overrule, check = facts.canary.overrule, facts.detection
+    overrule = facts.canary.overrule
+    check = facts.detection
     is_past_bake = facts.record is not None and facts.record.promoted_at is not None and facts.bake_ends_at is None
     if overrule is None or facts.is_withdrawn or (is_past_bake and not facts.is_promoting):
         return
@@ -61,7 +62,8 @@ def find_unready_canary(facts: StatusFacts) -> Iterator[Finding]:
 def find_silent_canary(facts: StatusFacts) -> Iterator[Finding]:
     """Unlike other pages, this one decides for a pipeline, because only a person ends the strike."""
     if facts.verdict.memory.silence:
-        account, held = releases.describe_unreached(facts.verdict, facts.canary), read_hold(facts)
+        account = releases.describe_unreached(facts.verdict, facts.canary)
+        held = read_hold(facts)
         yield Finding(HealthState.ACTION_REQUIRED, account, held.since if held else None)
 
 
@@ -96,7 +98,8 @@ def find_weaker_source(facts: StatusFacts) -> Iterator[Finding]:
 def find_unheld_suspicion(facts: StatusFacts) -> Iterator[Finding]:
     if facts.verdict.state is not VerdictState.SUSPECT or not facts.is_running or _is_restricted(facts):
         return
-    canary, hold = facts.canary, facts.canary.current_hold
+    canary = facts.canary
+    hold = facts.canary.current_hold
     why = "" if "silent-canaries" in facts.pages else _explain(Cause.SUSPICION, "", facts)
     if hold is not None and hold.ended_by:
         why += f" {hold.ended_by} has ended the hold."
@@ -137,7 +140,8 @@ def _is_restricted(facts: StatusFacts) -> bool:
 
 
 def _describe_hold(held: Restriction, facts: StatusFacts) -> Finding:
-    canary, why = facts.canary, _explain(held.cause, held.detail, facts)
+    canary = facts.canary
+    why = _explain(held.cause, held.detail, facts)
     if facts.weight and not controller_of(canary).can_stop(canary):
         account = Account("", releases.NOT_HELD, why, (advice.roll_back(canary.ref),))
         return Finding(HealthState.ACTION_REQUIRED, account, held.since)
@@ -153,7 +157,8 @@ def _describe_hold(held: Restriction, facts: StatusFacts) -> Finding:
 
 def _explain(cause: Cause, stored_evidence: str, facts: StatusFacts) -> str:
     """Empty if an outage is the reason, because that is a cause of its own."""
-    outage, neighbor = facts.verdict.memory.outage, facts.verdict.memory.neighbor
+    outage = facts.verdict.memory.outage
+    neighbor = facts.verdict.memory.neighbor
     if outage is not None and outage.phase in {OutagePhase.CUT, OutagePhase.SHARED}:
         return ""
     is_own_outage = outage is not None and (outage.phase is OutagePhase.HELD or outage.needs_person)

@@ -64,7 +64,8 @@ def find_failure(facts: StatusFacts) -> Iterator[Finding]:
     """The controller reports a failure, and no rollback explains it."""
     if not facts.has_failed or facts.is_rolled_back:
         return
-    canary, since = facts.canary, facts.canary.analysis_started_at
+    canary = facts.canary
+    since = facts.canary.analysis_started_at
     if canary.promotion_failed:
         why = "The promotion failed while the canary had all requests."
         yield Finding(HealthState.ACTION_REQUIRED, tell(why, advice.revert(canary, facts.revisions)), since)
@@ -101,7 +102,8 @@ def _add_pending_fix(account: Account, facts: StatusFacts) -> Account:
 def find_held_fix(facts: StatusFacts) -> Iterator[Finding]:
     if facts.held_fix is None:
         return
-    canary, (earlier, missing) = facts.canary, facts.held_fix
+    canary = facts.canary
+    (earlier, missing) = facts.held_fix
     if find_state(earlier) in {RollbackState.ACTION_REQUIRED, RollbackState.IN_PROGRESS}:
         yield _describe_rollback(earlier, facts)
         return
@@ -127,7 +129,8 @@ def _describe_rollback(record: Rollback, facts: StatusFacts) -> Finding:
         unread_paths=facts.unread_paths,
         has_harm_page=AFTER_ROLLBACK in facts.pages,
     )
-    state, account = find_state(record), rollbacks.describe(record, facts.canary, present)
+    state = find_state(record)
+    account = rollbacks.describe(record, facts.canary, present)
     if state is RollbackState.ACTION_REQUIRED:
         since = entered(RollbackPhase.ESCALATED) or record.timeline.escalated_at or record.started_at
         return Finding(HealthState.ACTION_REQUIRED, account, since)

@@ -26,7 +26,8 @@ _BLOCKING = frozenset({Reason.CHECK_FAILED, Reason.UNKNOWN_PROFILE, Reason.WEIGH
 
 
 def find_pause(facts: StatusFacts) -> Iterator[Finding]:
-    canary, freeze = facts.canary, facts.canary.freeze
+    canary = facts.canary
+    freeze = facts.canary.freeze
     if freeze is not None and facts.limit.freeze_breach:
         # The release is not paused, whatever people have asked for. Without a record, no page tells that.
         if "broken-freeze" not in facts.pages:
@@ -105,7 +106,8 @@ def find_failing_analysis(facts: StatusFacts) -> Iterator[Finding]:
 
 def _read_refusal(facts: StatusFacts) -> Reason | None:
     """Why the next gate is closed. None if it is open, or if nobody will ask it."""
-    canary, refusal = facts.canary, facts.refusal
+    canary = facts.canary
+    refusal = facts.refusal
     if refusal is None or facts.is_given_up or facts.is_promoting:
         return None
     is_asked = canary.analysis_skipped is None and (canary.is_drill or not canary.suspended)

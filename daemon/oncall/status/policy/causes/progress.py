@@ -54,7 +54,8 @@ def describe(facts: StatusFacts) -> Account:
 
 def list_assurances(facts: StatusFacts) -> Iterator[str]:
     """Sentences about what watches the release."""
-    analysis, protection = facts.canary.analysis, read_expected_protection(facts)
+    analysis = facts.canary.analysis
+    protection = read_expected_protection(facts)
     if facts.is_running and analysis is not None and not analysis.has_failures:
         yield sentence(analysis.text)
     if protection is not None and protection.state is State.PROTECTED:
@@ -84,7 +85,8 @@ def _describe_idle(facts: StatusFacts) -> Account:
 
 
 def _describe_analysis(facts: StatusFacts) -> Account:
-    canary, controller = facts.canary, controller_of(facts.canary)
+    canary = facts.canary
+    controller = controller_of(facts.canary)
     if is_revert(facts):
         return tell("A revert deploys this version, without an analysis.", _AWAIT_REVERT)
     if canary.analysis_skipped is not None:
@@ -106,7 +108,8 @@ def _describe_analysis(facts: StatusFacts) -> Account:
 
 
 def _describe_next_gate(facts: StatusFacts) -> Account:
-    canary, refusal = facts.canary, facts.refusal
+    canary = facts.canary
+    refusal = facts.refusal
     if canary.is_by_pipeline:
         promote = pullback_command("promote", canary.ref, "--weight PERCENT")
         if refusal is None:

@@ -78,7 +78,8 @@ def find_untold_harm(facts: StatusFacts) -> Iterator[Finding]:
 
 def find_common_failures(facts: StatusFacts) -> Iterator[Finding]:
     """A canary that fails as often as stable is no finding. The sums do not show whether the failures go on."""
-    verdict, sums = facts.verdict, facts.verdict.memory.sums
+    verdict = facts.verdict
+    sums = facts.verdict.memory.sums
     fails_on_stable = _is_notable(sums.stable_failed, sums.stable)
     if not (fails_on_stable or _is_notable(sums.canary_failed, sums.canary)):
         return

@@ -21,7 +21,8 @@ def find_unreached_webhook(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_missing_protection(facts: StatusFacts) -> Iterator[Finding]:
-    canary, protection = facts.canary, read_expected_protection(facts)
+    canary = facts.canary
+    protection = read_expected_protection(facts)
     if protection is None or protection.state is State.PROTECTED or facts.has_failed:
         return
     if canary.is_held_for_sight and protection.has_replica:

@@ -41,9 +41,12 @@ from daemon.traffic.routing.route_plan import RoutePlan
 from daemon.util.parsing.lenient import mapping, string_map, text
 
 DEFAULT_PREFIX = "nginx.ingress.kubernetes.io"
-WEIGHT, TOTAL = "canary-weight", "canary-weight-total"
-HEADER, COOKIE = "canary-by-header", "canary-by-cookie"
-SESSIONS, RELEASED_SESSIONS = "affinity-canary-behavior", "legacy"
+WEIGHT = "canary-weight"
+TOTAL = "canary-weight-total"
+HEADER = "canary-by-header"
+COOKIE = "canary-by-cookie"
+SESSIONS = "affinity-canary-behavior"
+RELEASED_SESSIONS = "legacy"
 MIRROR = "mirror-target"
 _ANNOTATION = "annotation"
 _TRUE = frozenset({"1", "t", "T", "true", "TRUE", "True"})
@@ -68,7 +71,8 @@ class NginxIngresses:
         )  # fmt: skip
         # Pullback never removes a weight, so an absent one is the owner's way to write 0.
         common["applied_fields"] |= {_pointer(canary.key(WEIGHT)) for canary in canaries if not canary.text(WEIGHT)}
-        namespace, spec = common["ref"].namespace, common["spec"]
+        namespace = common["ref"].namespace
+        spec = common["spec"]
         paths = list_paths(spec, namespace)
         ordinary_rules = _ordinary_rules(paths, annotations, namespace, cluster_domain)
         fields = rule_fields(_canary_rules(canaries, paths) if canaries else ordinary_rules)
@@ -165,7 +169,8 @@ def _canary_rules(canaries: list[CanaryAnnotations], paths: Iterable[IngressPath
             continue
         seen.add(found.backend)
         for canary in canaries:
-            weight, total = canary.weight, canary.total
+            weight = canary.weight
+            total = canary.total
             only = (WeightedBackend(found.backend, total, found.pointer, found.native),)
 
             shared = (
@@ -242,7 +247,8 @@ class _Patcher:
         return self._builder.build(plan)
 
     def _guard(self, rule: Rule, guard: route_plan.Guard) -> None:
-        entry, canary = rule.backends[guard.backend], self._canaries.get(rule.group)
+        entry = rule.backends[guard.backend]
+        canary = self._canaries.get(rule.group)
         if canary is None:
             self._paths.guard(rule)
         elif entry.writable:
@@ -307,7 +313,8 @@ class _Patcher:
 
     def _restore_annotation(self, original: OriginalValue) -> None:
         """Restores an annotation if it has the value that Pullback wrote. Canary annotations need a canary Ingress."""
-        key, current = original.section, self._route.annotations.get(original.section)
+        key = original.section
+        current = self._route.annotations.get(original.section)
         before = mapping(original.value).get(key)
         if current != mapping(original.replaced_with).get(key) or current == before:
             return
