@@ -140,7 +140,8 @@ class FreezeMigration:
         canaries = self.store.canaries_in(stated.namespace)
         with contextlib.suppress(errors.Conflict):
             await client.record(
-                created, *freeze_entries.find_missing(self.store, self.snapshots, created, canaries, None)
+                created,
+                *freeze_entries.find_missing(self.store, self.snapshots, freeze=created, canaries=canaries, now=None),
             )
 
     def _find_passages(self, namespace: str, entries: Mapping[_Key, EarlierFreeze]) -> dict[str, Passage]:
@@ -179,7 +180,9 @@ class FreezeMigration:
 
     async def _annotate(self, resource: Resource, namespace: str, name: str, values: Mapping[str, Any]) -> None:
         body = {"metadata": {"annotations": values}}
-        written = await self.client.merge(Actor(namespace), resource, namespace, name, body)
+        written = await self.client.merge(
+            actor=Actor(namespace), resource=resource, namespace=namespace, name=name, body=body
+        )
         self.earlier.put(resource, namespace, name, freezes.read(written))
 
 

@@ -58,4 +58,6 @@ class SharedSettingsTask(Task):
             raise errors.Rejected(f"ConfigMap {namespace}/{shared.CONFIG_MAP} belongs to somebody else")
         if found.get("data") != data:
             leadership.check()
-            await self._client.merge(actor, CONFIG_MAPS, namespace, shared.CONFIG_MAP, {"data": data})
+            await self._client.merge(
+                actor, resource=CONFIG_MAPS, namespace=namespace, name=shared.CONFIG_MAP, body={"data": data}
+            )

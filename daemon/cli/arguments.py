@@ -20,9 +20,12 @@ type Commands = argparse._SubParsersAction[argparse.ArgumentParser]  # argparse 
 
 def add_config(parser: argparse._ActionsContainer, otherwise: str = "the built-in defaults") -> None:
     parser.add_argument(
-        "--config", type=pathlib.Path, metavar="FILE", default=os.environ.get("PULLBACK_CONFIG") or None,
+        "--config",
+        type=pathlib.Path,
+        metavar="FILE",
+        default=os.environ.get("PULLBACK_CONFIG") or None,
         help=f"configuration file of the daemon; default: $PULLBACK_CONFIG, else {otherwise}",
-    )  # fmt: skip
+    )
 
 
 def add_connection(parser: argparse._ActionsContainer) -> None:
@@ -34,10 +37,12 @@ def add_connection(parser: argparse._ActionsContainer) -> None:
 
 def add_installation(parser: argparse._ActionsContainer) -> None:
     parser.add_argument(
-        "--installation", type=parse_object_name, metavar="NAMESPACE/NAME",
+        "--installation",
+        type=parse_object_name,
+        metavar="NAMESPACE/NAME",
         default=os.environ.get("PULLBACK_INSTALLATION") or None,
         help="Deployment of the daemon; default: $PULLBACK_INSTALLATION, else pullback/pullback",
-    )  # fmt: skip
+    )
 
 
 def add_kubeconfig(parser: argparse._ActionsContainer) -> None:

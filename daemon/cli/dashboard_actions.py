@@ -195,7 +195,9 @@ class DashboardActions:
     def _approve(self, status: CanaryStatus, asked: ActionRequest) -> tuple[str, Mapping[str, Any]]:
         given = user_actions.ApprovalRequest(asked.reason, asked.revision)
         tolerance = self._settings.correlation.clock_tolerance
-        written = user_actions.plan_approval(status, given, self._user, self._client.clock.now(), tolerance)
+        written = user_actions.plan_approval(
+            status, request=given, user=self._user, now=self._client.clock.now(), clock_tolerance=tolerance
+        )
         effect = f"You approve the promotion of revision {status.canary.revision}."
         return effect, _annotate_canary(status, written)
 
@@ -222,7 +224,7 @@ class DashboardActions:
         return "The rollback ends. The canary can get requests again.", changes
 
     async def _preview_revert(self, asked: ActionRequest) -> Preview:
-        plan = await revert.build_plan(self._settings, asked.ref, None, asked.target, asked.revision)
+        plan = await revert.build_plan(self._settings, asked.ref, number=None, target=asked.target, seen=asked.revision)
         command = _command("revert", asked)
         if plan is None:
             return Preview("The revision is not promoted yet, so the canary is set to 0% instead.", {}, command)
@@ -241,16 +243,14 @@ class DashboardActions:
         return Preview(effect, {f"pod template of {workload.name}": images}, command)
 
 
-_PREVIEWS: Mapping[
-    str, Callable[[DashboardActions, CanaryStatus, ActionRequest], tuple[str, Mapping[str, Any]]]
-] = {
+_PREVIEWS: Mapping[str, Callable[[DashboardActions, CanaryStatus, ActionRequest], tuple[str, Mapping[str, Any]]]] = {
     "pause": DashboardActions._pause,
     "resume": DashboardActions._resume,
     "promote": DashboardActions._promote,
     "approve": DashboardActions._approve,
     "rollback": DashboardActions._roll_back,
     "release": DashboardActions._release,
-}  # fmt: skip
+}
 
 
 def _describe_rollback(status: CanaryStatus, snapshot: CanarySnapshot) -> str:

@@ -163,7 +163,9 @@ class AlertCorrelator:
             return None
         identity = self._index.identity(canary.ref)
         revisions = self._cache.revisions(canary.ref)
-        return failed_versions.find_rollback(alert, identity, self._index.reader, last, revisions)
+        return failed_versions.find_rollback(
+            alert, identity, reader=self._index.reader, rollbacks=last, revisions=revisions
+        )
 
     def _find_match(self, alert: Alert) -> CorrelationResult:
         match = alert_expression.correlate_alert(alert.labels, alert.generator_url, self._index, self.correlate)
@@ -196,7 +198,9 @@ class AlertCorrelator:
         return present if is_only_held and ref in present.candidates else kept
 
     def _correlate_among(self, alert: Alert, refs: Collection[CanaryRef]) -> CorrelationResult:
-        return alert_expression.correlate_among(alert.labels, alert.generator_url, self._index, self.correlate, refs)
+        return alert_expression.correlate_among(
+            alert.labels, alert.generator_url, index=self._index, correlate=self.correlate, refs=refs
+        )
 
     def _find_ambiguous(self, alert: Alert, ref: CanaryRef) -> MissedAlert | None:
         stored = (missed for revision in self._cache.revisions(ref) for missed in revision.missed_alerts)

@@ -737,7 +737,7 @@ class CanaryDiscovery:
         staged = is_named and discovery.uses_stage_driver(route)
         has_stages = staged and not self._is_finished(ref, workload)
         phase = discovery.find_phase(at_zero=at_zero, staged=has_stages, workload=workload, stable=stable)
-        canary = discovery.build_canary(ref, route, backends, workload, stable, phase)
+        canary = discovery.build_canary(ref, route, backends=backends, workload=workload, stable=stable, phase=phase)
         labels = self._find_labels(backends.canary)
         scope = shared_routes.add_heir(primary, names, canary.revision)
         canary = dataclasses.replace(
@@ -750,9 +750,7 @@ class CanaryDiscovery:
             other_names=frozenset(names) - {ref.name},
             **annotations.read(scope.read(scope.stored or route.annotations)),
         )
-        stable_services = {backend.key for backend in backends.stable}
-        mains = [main for service in stable_services for main in self._store.main_ingresses(service)]
-        canary = discovery.add_protection(canary, self._find_specs(stable_services), mains)
+        canary = self._add_protection(canary, backends)
         if self._awaits_weight(canary):
             canary = dataclasses.replace(canary, phase=CanaryPhase.PROGRESSING)  # a hold at 0% does not end a release
         if discovery.is_probed_first(canary, workload, stable, records):
@@ -762,6 +760,11 @@ class CanaryDiscovery:
         if known is not None and discovery.is_behind_records(canary, known, records):
             known = None
         return discovery.keep_known_revision(canary, known, recorded)
+
+    def _add_protection(self, canary: Canary, backends: CanaryBackends) -> Canary:
+        stable_services = {backend.key for backend in backends.stable}
+        mains = [*self._store.main_ingresses(service) for service in stable_services]
+        return discovery.add_protection(canary, self._find_specs(stable_services), mains)
 
     def _awaits_weight(self, canary: Canary) -> bool:
         """Whether the canary is held, or gets a weight back when its limit ends."""

@@ -306,7 +306,9 @@ class RouteIndex:
             return status.zero_refusal
         try:
             if route.is_large:
-                return await asyncio.to_thread(ownership.refuse_patch, backends, route, patch, grants)
+                return await asyncio.to_thread(
+                    ownership.refuse_patch, backends, route=route, patch=patch, grants=grants
+                )
             return ownership.refuse_patch(backends, route, patch, grants)
         except (LookupError, TypeError, ValueError) as error:
             raise errors.Conflict(f"{patch.route} has changed: {error}") from error

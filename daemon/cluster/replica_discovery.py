@@ -95,7 +95,9 @@ class ReplicaDiscovery:
             return None
         if not (free := self._list_names(workload, stable, shared)):
             return None
-        canary = replica_canaries.build_canary(free, workload, stable, shared, self._store.canary(free[0]))
+        canary = replica_canaries.build_canary(
+            names=free, workload=workload, stable=stable, service=shared, known=self._store.canary(free[0])
+        )
         return discovery.add_protection(canary, [self._store.services(namespace)[shared]], ())
 
     def _list_names(self, workload: Workload, stable: Workload, shared: str) -> list[CanaryRef]:

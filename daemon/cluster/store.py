@@ -93,7 +93,13 @@ class Store(ClusterCache):
         super().__init__(labels, grants)
         self._clock = clock
         self.alerts = AlertCorrelator(
-            self, index, labels, self._routes, self._records, self._canaries_by_service, clock
+            cache=self,
+            index=index,
+            labels=labels,
+            routes=self._routes,
+            records=self._records,
+            canaries_by_service=self._canaries_by_service,
+            clock=clock,
         )
         self._cluster_domain = cluster_domain
         self._istio_root_namespace = istio_root_namespace
@@ -111,7 +117,9 @@ class Store(ClusterCache):
         self.updates = UpdateQueue()
         self.service_names = names = ServiceNames(self)
         self._owners = RecordOwners(self, names)
-        self._by_replicas = ReplicaDiscovery(self, self.updates, names, self._find_users, self._rediscover)
+        self._by_replicas = ReplicaDiscovery(
+            store=self, updates=self.updates, names=names, find_users=self._find_users, on_change=self._rediscover
+        )
         self.discovery = CanaryDiscovery(self, self.updates, names, self._by_replicas.has_canary)
         self._resting = RestingServices(self, self.updates, names, self._find_users)
         self.listeners: list[StoreListener] = []
@@ -441,7 +449,9 @@ class Store(ClusterCache):
         services = (self.services(one.namespace).get(one.service) for one in stable)
         selectors = {(one.namespace, one.name): one.selector for one in services if one is not None}
         workloads = self.workloads(canary.workload_namespace)
-        return Destinations(canary, routes, workloads, self.discovery.subsets(canary.backends), selectors)
+        return Destinations(
+            canary, routes, workloads=workloads, subsets=self.discovery.subsets(canary.backends), selectors=selectors
+        )
 
     def put_rule(self, rule: ServiceSubsets) -> bool:
         """Returns False for a DestinationRule of another namespace than the Service's. It has no effect."""

@@ -44,7 +44,7 @@ class UnreadableObjects:
         if known is not None and (known.version, known.problem) == (version, problem):
             return
         versions = 1 if known is None else known.versions + 1
-        unreadable = UnreadableObject(kind, namespace, name, version, problem, versions)
+        unreadable = UnreadableObject(kind, namespace, name=name, version=version, problem=problem, versions=versions)
         self._objects[key] = unreadable
         is_power_of_two = not versions & (versions - 1)
         if is_power_of_two:

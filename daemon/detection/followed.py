@@ -153,7 +153,12 @@ class Followed:
             )
         for (weight, margin), known in self.margins.items():
             self.margins[weight, margin] = requests_check.add_to_no_difference(
-                known, found.canary, found.stable, found.seconds, margin, gateway
+                before=known,
+                canary=found.canary,
+                stable=found.stable,
+                seconds=found.seconds,
+                margin=margin,
+                gateway=gateway,
             )
 
 

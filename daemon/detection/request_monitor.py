@@ -233,7 +233,15 @@ class RequestMonitor:
                 evidence = known.state.requests.evidence
                 unreadable = known.sampler.unreadable_pods
                 is_behind = known.decides and known.freshness.is_behind
-                states.append(MeasurementState(ref, evidence, max(ages, default=0.0), unreadable, is_behind))
+                states.append(
+                    MeasurementState(
+                        canary=ref,
+                        evidence=evidence,
+                        age=max(ages, default=0.0),
+                        unreadable_pods=unreadable,
+                        is_behind=is_behind,
+                    )
+                )
         return tuple(states)
 
     def compare(self, canary: Canary, weight: float, margin: float, certainty: float) -> CheckResult:
@@ -423,7 +431,7 @@ class RequestMonitor:
         await self._forget(canary.ref)
         now = asyncio.get_running_loop().time()
         past = earlier.state if earlier else release.ReleaseState(measured=protection.read_measured(canary))
-        state = release.resume(canary.release, stage, now, stored, canary.current_hold, past)
+        state = release.resume(canary.release, stage, now=now, stored=stored, hold=canary.current_hold, earlier=past)
         reader = PodReader(self._pods, self._metrics, self._gateways, pod_states=self._pod_states)
         sampler = Sampler(self._store, reader, self._gateways)
         caller = ReadinessCaller(self._calls, *reader.versions)
@@ -445,7 +453,9 @@ class RequestMonitor:
         is_rolled_back = self._snapshots.active_rollback(canary, self._states.get(ref)) is not None
         if is_rolled_back or not (is_running and self._follows_service(canary)):
             return None
-        return probe_order.find_order(self._store, canary, measured, self.limits(canary), self._clock.now())
+        return probe_order.find_order(
+            self._store, canary, measured=measured, limits=self.limits(canary), at=self._clock.now()
+        )
 
     def _set_pace(self, canary: Canary, measured: Followed) -> None:
         acts = self.acts_on(canary)
@@ -563,7 +573,9 @@ class RequestMonitor:
         if stage is Stage.ANALYSIS:
             if self._follows_service(canary):
                 situation = situation._replace(others=self._neighborhood.describe(canary.ref))
-            return add_analysis(situation, self._store, canary, measured.sampler.reader, measured.state)
+            return add_analysis(
+                situation, self._store, canary=canary, reader=measured.sampler.reader, state=measured.state
+            )
         rollback = self._snapshots.active_rollback(canary, self._states.get(canary.ref))
         stable = self._store.stable_workload(canary)
         earlier_pods = count_earlier_pods(canary, stable)

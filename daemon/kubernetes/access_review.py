@@ -28,7 +28,9 @@ async def is_allowed(
 
 async def require(client: KubernetesClient, verb: str, resource: Resource, namespace: str, name: str = "") -> None:
     """For a command before its first write. Raises PullbackError if the user lacks this permission."""
-    if not await is_allowed(client, USER, verb, resource.group, resource.plural, namespace, name):
+    if not await is_allowed(
+        client, actor=USER, verb=verb, group=resource.group, resource=resource.plural, namespace=namespace, name=name
+    ):
         kind = f"{resource.plural}.{resource.group}".rstrip(".")
         raise errors.PullbackError(
             f"you need the permission to {verb} {kind} in namespace {namespace}; nothing is changed"

@@ -70,7 +70,9 @@ class EventRecorder:
                 "annotations": dict(annotations),
             },
             "involvedObject": {
-                "apiVersion": CANARIES.api_version, "kind": CANARIES.kind, "namespace": canary.namespace,
+                "apiVersion": CANARIES.api_version,
+                "kind": CANARIES.kind,
+                "namespace": canary.namespace,
                 "name": canary.name,
             },
             "reason": reason,
@@ -82,7 +84,7 @@ class EventRecorder:
             "firstTimestamp": time,
             "lastTimestamp": time,
             "count": 1,
-        }  # fmt: skip
+        }
         try:
             await self._client.create(DAEMON, EVENTS, canary.namespace, event)
         except errors.AlreadyExists:

@@ -33,5 +33,6 @@ class ListTurns:
             except errors.NotFound as error:
                 # An optional kind also counts as absent where it is forbidden, which says nothing about the others.
                 if not isinstance(error.__cause__, errors.Rejected):
-                    self._absence, self._absent_until = str(error), now() + self._absent_seconds
+                    self._absence = str(error)
+                    self._absent_until = now() + self._absent_seconds
                 raise

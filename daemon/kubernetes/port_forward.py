@@ -123,11 +123,15 @@ async def _reach_service(
         path = locate_service_proxy(names[1], names[0], url) + url.raw_path
         with contextlib.suppress(aiohttp.ClientError, OSError):
             service = f"/api/v1/namespaces/{names[1]}/services/{names[0]}"
-            async with await api.send("GET", service, {}, None, None, _PROXY_TIMEOUT) as found:
+            async with await api.send(
+                method="GET", path=service, query={}, body=None, content_type=None, timeout=_PROXY_TIMEOUT
+            ) as found:
                 if found.status == 404:
                     found.raise_for_status()  # the host is no Service
             kind = request.headers.get("Content-Type")
-            return await send_through_proxy(api, request.method, path, url.query, body, kind)
+            return await send_through_proxy(
+                api, request.method, path=path, query=url.query, body=body, content_type=kind
+            )
         raise
 
 
@@ -140,7 +144,7 @@ async def send_through_proxy(
     api: ApiConnection, method: str, path: str, query: Mapping[str, str], body: Any, content_type: str | None
 ) -> aiohttp.ClientResponse:
     """Raises ClientError or OSError, also for a status with which the API server reports its own failure."""
-    response = await api.send(method, path, query, body, content_type, _PROXY_TIMEOUT)
+    response = await api.send(method, path, query=query, body=body, content_type=content_type, timeout=_PROXY_TIMEOUT)
     if response.status in _PROXY_FAILURES:
         response.raise_for_status()
     return response

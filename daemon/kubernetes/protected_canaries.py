@@ -46,7 +46,9 @@ class ProtectedCanaries:
     async def _put(self, namespace: str, entries: Mapping[str, str | None]) -> None:
         actor = Actor(namespace)
         try:
-            await self.client.merge(actor, CONFIG_MAPS, namespace, CONFIG_MAP, {"data": entries})
+            await self.client.merge(
+                actor, resource=CONFIG_MAPS, namespace=namespace, name=CONFIG_MAP, body={"data": entries}
+            )
         except errors.NotFound:
             if data := string_map(entries):
                 metadata = {"name": CONFIG_MAP, "labels": {"app.kubernetes.io/managed-by": "pullback"}}

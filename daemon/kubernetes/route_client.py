@@ -54,7 +54,9 @@ class KubernetesRouteClient:
         # The route can be in another namespace than the canary. ``refuse_patch`` has already allowed the change.
         actor = Actor(ref.namespace)
         resource = self.served[ref.kind]
-        document = await self._client.patch(actor, resource, ref.namespace, ref.name, patch.operations)
+        document = await self._client.patch(
+            actor, resource, namespace=ref.namespace, name=ref.name, operations=patch.operations
+        )
         return await self._parse(ref, document)
 
     async def read(self, ref: RouteRef) -> Route | None:

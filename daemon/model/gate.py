@@ -163,8 +163,10 @@ class WebhookType(enum.StrEnum):
 
 
 SHORT_WEBHOOK_PATHS = {
-    "/rollback": WebhookType.ROLLBACK, "/validate": WebhookType.PRE_ROLLOUT, "/run": WebhookType.ROLLOUT,
-}  # fmt: skip
+    "/rollback": WebhookType.ROLLBACK,
+    "/validate": WebhookType.PRE_ROLLOUT,
+    "/run": WebhookType.ROLLOUT,
+}
 """Further paths of three webhooks, for Canaries that already call a service with these paths."""
 
 

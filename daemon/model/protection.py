@@ -78,7 +78,18 @@ def read_evidence(value: str) -> Evidence | None:
     except LookupError, RecursionError, TypeError, ValueError:
         return None
     measured = frozenset(source for source in Source if source in lenient.sequence(fields.get("measured")))
-    return None if at is None else Evidence(at, requests, alerts, write, fields.get("wasProtected") is True, measured)
+    return (
+        None
+        if at is None
+        else Evidence(
+            at,
+            requests,
+            alerts=alerts,
+            write=write,
+            was_protected=fields.get("wasProtected") is True,
+            measured=measured,
+        )
+    )
 
 
 def read_measured(canary: Canary) -> frozenset[Source]:
@@ -180,7 +191,14 @@ def evaluate(canary: Canary, now: datetime.datetime, *, is_running: bool = True)
 
     def report(missing: Link) -> ProtectionState:
         state = State.UNKNOWN if missing.holds is None else State.NOT_PROTECTED
-        return ProtectionState(state, missing.text, missing.fix, (), was_protected, missing.coverage)
+        return ProtectionState(
+            state,
+            detail=missing.text,
+            fix=missing.fix,
+            signals=(),
+            was_protected=was_protected,
+            coverage=missing.coverage,
+        )
 
     if problem := _examine_controller(canary):
         return report(problem)

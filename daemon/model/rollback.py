@@ -243,8 +243,14 @@ class Rollback:
 
     def has_same_progress(self, other: Rollback) -> bool:
         """Whether both have the same progress towards zero. Leader tasks write their fields independently of it."""
-        blank: dict[str, Any] = {"resource_version": "", "evidence": None, "cleanup": None, "notices": (),
-                                 "drill_result": None, "follow_ups": ()}  # fmt: skip
+        blank: dict[str, Any] = {
+            "resource_version": "",
+            "evidence": None,
+            "cleanup": None,
+            "notices": (),
+            "drill_result": None,
+            "follow_ups": (),
+        }
         return dataclasses.replace(self, **blank) == dataclasses.replace(other, **blank)
 
     def notice(self, channel: str) -> DeliveryState | None:

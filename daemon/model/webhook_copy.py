@@ -41,14 +41,16 @@ class WebhookCopy:
         return missing if any(webhook.get("type") in _NEEDED for webhook in missing) else []
 
     def dump(self, namespace: str, name: str) -> str:
-        return json.dumps({
-            "object": f"{namespace}/{name}",
-            "webhooks": self.webhooks,
-            "followsAnnotation": self.follows_annotation,
-            "release": self.release,
-            "restorations": self.restorations,
-            "reported": self.is_reported,
-        })  # fmt: skip
+        return json.dumps(
+            {
+                "object": f"{namespace}/{name}",
+                "webhooks": self.webhooks,
+                "followsAnnotation": self.follows_annotation,
+                "release": self.release,
+                "restorations": self.restorations,
+                "reported": self.is_reported,
+            }
+        )
 
 
 def select_usable(webhooks: Iterable[Webhook], namespace: str) -> tuple[Webhook, ...]:
@@ -67,8 +69,8 @@ def read(value: str | None, namespace: str, name: str) -> WebhookCopy | None:
         return None
     return WebhookCopy(
         webhooks,
-        fields.get("followsAnnotation") is True,
-        text(fields.get("release")),
-        count(fields.get("restorations")),
-        fields.get("reported") is True,
+        follows_annotation=fields.get("followsAnnotation") is True,
+        release=text(fields.get("release")),
+        restorations=count(fields.get("restorations")),
+        is_reported=fields.get("reported") is True,
     )

@@ -60,7 +60,9 @@ async def read_facts(
     state = await reverts.read(canary)
     history, served = await reverts.read_history(canary)
     is_way_back = canary.is_way_back and state.canary.release == canary.release
-    return RevertFacts(state, history, served, tuple(revisions), tuple(rollbacks), is_way_back)
+    return RevertFacts(
+        state, history, served=served, revisions=tuple(revisions), rollbacks=tuple(rollbacks), is_way_back=is_way_back
+    )
 
 
 class Reverter:
@@ -94,12 +96,12 @@ class Reverter:
             await configuration.check_that_it_stays(self._reverts, canary, choice, self._owner_seconds)
             choice = await configuration.replace_stale_pods(self._reverts, state.canary, choice)
             try:
-                await self._write(canary, state, choice, by, reason)
+                await self._write(canary, state, choice=choice, by=by, reason=reason)
             except errors.Conflict:
                 latest = await self._reverts.read(canary)
                 if (repeated := repeat_after_conflict(choice, state.workload, latest.workload)) is None:
                     raise
-                await self._write(canary, latest, repeated, by, reason)
+                await self._write(canary, state=latest, choice=repeated, by=by, reason=reason)
         return Begun(suspension if isinstance(suspension, str) else "", choice.restoration)
 
     async def _write(self, canary: Canary, state: RevertState, choice: ChosenVersion, by: str, reason: str) -> None:

@@ -45,10 +45,14 @@ _HAND_OVER_SECONDS = 3.0
 """For all attempts to give restored fields back. The next rollback of this canary waits for the end of the pass."""
 
 _RANKS: dict[type[Step], Rank] = {
-    AbortRollout: Rank.TRAFFIC, SetRouteToZero: Rank.TRAFFIC, RedirectService: Rank.TRAFFIC,
-    ScaleCanaryToZero: Rank.TRAFFIC, CreateRollback: Rank.INTENT, AddAlertPause: Rank.INTENT,
+    AbortRollout: Rank.TRAFFIC,
+    SetRouteToZero: Rank.TRAFFIC,
+    RedirectService: Rank.TRAFFIC,
+    ScaleCanaryToZero: Rank.TRAFFIC,
+    CreateRollback: Rank.INTENT,
+    AddAlertPause: Rank.INTENT,
     RemoveAlertPause: Rank.INTENT,
-}  # fmt: skip
+}
 """The order of writes, across all canaries. Other steps have the rank PROGRESS."""
 
 
@@ -167,7 +171,9 @@ class Executor:
                     else self._canaries.resolve_alert(canary, resolved, fingerprints)
                 )
             case RequestWeight(canary, revision, weight, by, rules):
-                await self._store.put_answer(self._canaries.request_weight(canary, revision, weight, by, rules))
+                await self._store.put_answer(
+                    self._canaries.request_weight(canary, revision, weight=weight, by=by, rules=rules)
+                )
             case ForgetResolvedAlerts(canary, fingerprints):
                 await self._store.put_answer(self._canaries.forget_resolved_alerts(canary, fingerprints))
             case _:

@@ -63,7 +63,7 @@ class ControllerFailureTask(Task):
             return None
         leadership.check()
         now = self._clock.now()
-        failure = failure_reason.find_failure(canary, revision, events, now, self._redact)
+        failure = failure_reason.find_failure(canary, record=revision, events=events, now=now, redact=self._redact)
         reason = failure_reason.describe(failure, canary, revision)
         can_be_own = canary.is_own_abort or failure.kind in {FailureKind.WEBHOOK, FailureKind.UNKNOWN}
         # If this revision never had a weight, Pullback's zero is that of an earlier rollback.

@@ -125,7 +125,7 @@ class AlertEvaluator:
         for pending in sorted(pending_alerts, key=lambda pending: pending.alert.is_drill):
             try:
                 decision = evaluation.evaluate_alert(
-                    snapshot, pending.alert, pending.rule, self._labels, pending.evidence
+                    snapshot, pending.alert, rule=pending.rule, labels=self._labels, evidence=pending.evidence
                 )
             except Exception as error:  # noqa: BLE001 - reported and answered 503; the other alerts are still evaluated
                 self._observer.reconcile_failed(state.ref, error)

@@ -107,11 +107,15 @@ class Reconciler:
         replies, snapshot = self._evaluate_alerts(state, pending_alerts)
         decision = self._decide(state, snapshot)
         # These can concern the same annotations as the alerts, so they wait for the next pass.
-        tidying = () if replies.for_gate else (
-            *self._plan_late_pauses(state, snapshot),
-            *rollback_plan.plan_alert_pauses(snapshot),
-            *resolved_alerts.plan_expiry(snapshot),
-        )  # fmt: skip
+        tidying = (
+            ()
+            if replies.for_gate
+            else (
+                *self._plan_late_pauses(state, snapshot),
+                *rollback_plan.plan_alert_pauses(snapshot),
+                *resolved_alerts.plan_expiry(snapshot),
+            )
+        )
         steps = [*replies.for_gate, *tidying, *rollback_plan.plan_superseded_records(snapshot)]
         was_zero = state.rollback is not None and state.rollback.was_zero
         if decision is not None:

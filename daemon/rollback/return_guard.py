@@ -58,7 +58,9 @@ class ReturnGuard:
         records = self._store.records(ref)
         stable = self._store.stable_workload(canary)
         inherited, reason = succession.find_inheritance(canary, workload, records, revisions)
-        inherited = inherited or returned_revision.find_renamed(canary, workload, stable, records, revisions)
+        inherited = inherited or returned_revision.find_renamed(
+            canary, workload, stable=stable, records=records, revisions=revisions
+        )
         is_held = active and not succession.is_for_other_release(active, canary)
         if inherited is not None and not is_held and self._inherited.get(ref) != inherited.uid:
             self._inherited[ref] = inherited.uid
@@ -66,7 +68,7 @@ class ReturnGuard:
             return
         if last is None or (active and active.revision == canary.revision and active.record_name != last.name):
             return
-        if returned_revision.has_returned(canary, workload, last, revisions, records):
+        if returned_revision.has_returned(canary, workload, last=last, revisions=revisions, earlier=records):
             self._begin(canary, last)
 
     def _recover_pause(self, canary: Canary) -> None:

@@ -114,11 +114,11 @@ class SnapshotBuilder:
             routes=routes,
             routes_known=not unread,
             traffic=TrafficFacts(
-                unread,
-                controller_of(canary).reports_zero(canary),
-                find_traffic_end(revisions, canary, now),
-                _find_traffic_start(current),
-                succession.find_unnoticed_template(canary, workload, revisions),
+                unread_paths=unread,
+                controller_reports_zero=controller_of(canary).reports_zero(canary),
+                ended_at=find_traffic_end(revisions, canary, now),
+                started_at=_find_traffic_start(current),
+                unnoticed_template=succession.find_unnoticed_template(canary, workload, revisions),
                 replaced_version=succession.name_replaced(canary, workload, current),
                 has_had_weight=current is not None and any(one.weight for one in current.weights),
                 first_request_at=_find_first_request(current),
@@ -409,7 +409,9 @@ class SnapshotBuilder:
             return False
         workload = self._store.workload(canary)
         stable = self._store.stable_workload(canary)
-        return succession.is_replaced(request, canary, workload, stable, self._limits.clock_tolerance)
+        return succession.is_replaced(
+            rollback=request, canary=canary, workload=workload, stable=stable, tolerance=self._limits.clock_tolerance
+        )
 
     def next_record_name(self, canary: Canary, *, dry_run: bool) -> str:
         return rollback_records.next_record_name(canary, self._store.records(canary.ref), dry_run=dry_run)

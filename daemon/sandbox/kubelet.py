@@ -310,8 +310,14 @@ def _replica_set(body: Json, number: int) -> Json:
     template.setdefault("metadata", {}).setdefault("labels", {})[HASH] = digest
     selector = copy.deepcopy(body["spec"]["selector"])
     selector.setdefault("matchLabels", {})[HASH] = digest
-    owner = {"apiVersion": "apps/v1", "kind": "Deployment", "name": metadata["name"], "uid": metadata["uid"],
-             "controller": True, "blockOwnerDeletion": True}  # fmt: skip
+    owner = {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "name": metadata["name"],
+        "uid": metadata["uid"],
+        "controller": True,
+        "blockOwnerDeletion": True,
+    }
     return {
         "apiVersion": "apps/v1",
         "kind": "ReplicaSet",

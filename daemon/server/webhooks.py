@@ -129,7 +129,9 @@ def parse_flagger_webhook(kind: WebhookType, body: bytes) -> FlaggerWebhook:
     except pydantic.ValidationError as error:
         raise BadRequestError(describe_validation_error(error)) from error
     ref = CanaryRef(payload.namespace, payload.name)
-    return FlaggerWebhook(kind, ref, payload.phase, payload.checksum, payload.metadata or {})
+    return FlaggerWebhook(
+        type=kind, canary=ref, phase=payload.phase, checksum=payload.checksum, metadata=payload.metadata or {}
+    )
 
 
 def _content_encoding(request: web.Request) -> str:

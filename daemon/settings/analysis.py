@@ -422,7 +422,10 @@ class DetectionSettings(Group):
     def used_gateways(self) -> tuple[GatewayPods, ...]:
         """The gateways that are read."""
         is_used = self.mode is not DetectionMode.OFF and self.source is not CounterSource.PODS
-        found = (GatewayPods(one.namespace, one.labels, one.port, one.path, one.serves) for one in self.gateways)
+        found = (
+            GatewayPods(one.namespace, one.labels, port=one.port, path=one.path, serves=one.serves)
+            for one in self.gateways
+        )
         return tuple(found) if is_used else ()
 
     @property

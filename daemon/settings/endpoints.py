@@ -176,7 +176,13 @@ class AlertPollingSettings(Group):
 
     @property
     def access(self) -> Access:
-        return Access(self.bearer_token_file, self.username, self.password_file, self.ca_file, self.headers)
+        return Access(
+            self.bearer_token_file,
+            self.username,
+            password_file=self.password_file,
+            ca_file=self.ca_file,
+            headers=self.headers,
+        )
 
     @property
     def selection(self) -> PollSelection:
@@ -220,4 +226,10 @@ class PrometheusSettings(Group):
 
     @property
     def access(self) -> Access:
-        return Access(self.bearer_token_file, self.username, self.password_file, self.ca_file, self.headers)
+        return Access(
+            self.bearer_token_file,
+            self.username,
+            password_file=self.password_file,
+            ca_file=self.ca_file,
+            headers=self.headers,
+        )

@@ -117,10 +117,17 @@ class Logs(Observer):
         is_expected = decision.verdict is Verdict.IGNORE and decision.reason in _EXPECTED_REASONS
         log = self.log.debug if is_repeated or is_expected else self.log.info
         log(
-            "alert.evaluated", source=source.value, verdict=decision.verdict.value, reason=decision.reason.value,
-            detail=decision.detail, canary=None if canary is None else str(canary), alertname=alert.name,
-            fingerprint=alert.fingerprint, starts_at=alert.starts_at.isoformat(), firing=alert.firing,
-        )  # fmt: skip
+            "alert.evaluated",
+            source=source.value,
+            verdict=decision.verdict.value,
+            reason=decision.reason.value,
+            detail=decision.detail,
+            canary=None if canary is None else str(canary),
+            alertname=alert.name,
+            fingerprint=alert.fingerprint,
+            starts_at=alert.starts_at.isoformat(),
+            firing=alert.firing,
+        )
 
     def alert_malformed(self, alert: MalformedAlert) -> None:
         self.log.warning("alert.malformed", problem=alert.problem, fingerprint=alert.fingerprint)
@@ -130,9 +137,11 @@ class Logs(Observer):
 
     def group_truncated(self, count: int, group_key: str) -> None:
         self.log.warning(
-            "alerts.truncated", count=count, group_key=group_key,
+            "alerts.truncated",
+            count=count,
+            group_key=group_key,
             hint="set max_alerts: 0 for the receiver; Pullback does not know the alerts that were left out",
-        )  # fmt: skip
+        )
 
     def alerts_polled(self, count: int, error: ExternalError | None) -> None:
         if error is None:
@@ -150,25 +159,40 @@ class Logs(Observer):
         suppressed = self._invalid_requests.allow(f"{canary} {webhook.status}")
         if suppressed is not None:
             self.log.warning(
-                "webhook.rejected", hook=webhook.type.value, claimed_canary=canary, address=webhook.address,
-                status=webhook.status, suppressed=suppressed,
-            )  # fmt: skip
+                "webhook.rejected",
+                hook=webhook.type.value,
+                claimed_canary=canary,
+                address=webhook.address,
+                status=webhook.status,
+                suppressed=suppressed,
+            )
 
     def gate_answered(self, webhook: FlaggerWebhook, decision: Decision, *, opened: bool) -> None:
         is_routine = webhook.type in _DEBUG_WEBHOOKS or decision.reason in _ROUTINE_GATE_REASONS
         log = self.log.debug if is_routine else self.log.info
         log(
-            "gate.answered", hook=webhook.type.value, canary=str(webhook.canary), answer=200 if opened else 403,
-            reason=decision.reason.value, detail=decision.detail,
-        )  # fmt: skip
+            "gate.answered",
+            hook=webhook.type.value,
+            canary=str(webhook.canary),
+            answer=200 if opened else 403,
+            reason=decision.reason.value,
+            detail=decision.detail,
+        )
 
     def rollback_decided(self, canary: CanaryRef, request: RollbackRequest, decision: Decision) -> None:
         self._drifts.pop(canary, None)
         self.log.warning(
-            "rollback.decided", canary=str(canary), revision=request.revision, verdict=decision.verdict.value,
-            reason=decision.reason.value, trigger=request.trigger.value, requested_by=request.requested_by,
-            detail=decision.detail, record=request.record_name, dry_run=request.dry_run,
-        )  # fmt: skip
+            "rollback.decided",
+            canary=str(canary),
+            revision=request.revision,
+            verdict=decision.verdict.value,
+            reason=decision.reason.value,
+            trigger=request.trigger.value,
+            requested_by=request.requested_by,
+            detail=decision.detail,
+            record=request.record_name,
+            dry_run=request.dry_run,
+        )
 
     def step_done(self, canary: CanaryRef, result: StepResult) -> None:
         name, target = _describe_step(result.step)
@@ -180,9 +204,13 @@ class Logs(Observer):
         else:
             # All replicas write the same objects, so one of them usually loses, and plans again.
             (self.log.debug if isinstance(result.error, Conflict) else self.log.warning)(
-                "step.failed", canary=str(canary), step=name, target=target,
-                error=type(result.error).__name__, problem=str(result.error),
-            )  # fmt: skip
+                "step.failed",
+                canary=str(canary),
+                step=name,
+                target=target,
+                error=type(result.error).__name__,
+                problem=str(result.error),
+            )
 
     def phase_changed(self, before: Rollback | None, after: Rollback) -> None:
         timeline = after.timeline
@@ -190,12 +218,19 @@ class Logs(Observer):
         times = (("zeroed", timeline.zeroed_at), ("proved", timeline.proved_at), ("completed", timeline.completed_at))
         durations = {
             f"seconds_to_{phase}": round((time - started_at).total_seconds(), 4)
-            for phase, time in times if time is not None
-        }  # fmt: skip
+            for phase, time in times
+            if time is not None
+        }
         self.log.warning(
-            "rollback.phase_changed", canary=str(after.canary), revision=after.revision, record=after.name,
-            phase=after.phase.value, message=after.message, drift_corrections=after.drift_corrections, **durations,
-        )  # fmt: skip
+            "rollback.phase_changed",
+            canary=str(after.canary),
+            revision=after.revision,
+            record=after.name,
+            phase=after.phase.value,
+            message=after.message,
+            drift_corrections=after.drift_corrections,
+            **durations,
+        )
         if after.is_finished:
             self._drifts.pop(after.canary, None)
 
@@ -212,24 +247,36 @@ class Logs(Observer):
             return
         owner = {} if by is None or count > 1 else {"owner": str(by.owner), "advice": by.advice}
         self.log.warning(
-            "weight.drift_corrected", canary=str(canary), route=str(route.ref), weight=route.weight,
-            raised_by=writer, times=count, **owner,
-        )  # fmt: skip
+            "weight.drift_corrected",
+            canary=str(canary),
+            route=str(route.ref),
+            weight=route.weight,
+            raised_by=writer,
+            times=count,
+            **owner,
+        )
 
     def escalated(self, canary: CanaryRef, reason: Reason, detail: str, manual_commands: Sequence[str]) -> None:
         self.log.error(
-            "rollback.escalated", canary=str(canary), reason=reason.value, detail=detail,
+            "rollback.escalated",
+            canary=str(canary),
+            reason=reason.value,
+            detail=detail,
             manual_commands=list(manual_commands),
-        )  # fmt: skip
+        )
 
     def notice_sent(self, canary: CanaryRef, channel: str, key: str, error: ExternalError | None) -> None:
         if error is None:
             self.log.info("notice.sent", canary=str(canary), channel=channel, key=key)
         else:
             self.log.warning(
-                "notice.failed", canary=str(canary), channel=channel, key=key,
-                error=type(error).__name__, problem=str(error),
-            )  # fmt: skip
+                "notice.failed",
+                canary=str(canary),
+                channel=channel,
+                key=key,
+                error=type(error).__name__,
+                problem=str(error),
+            )
 
     def task_failed(self, canary: CanaryRef, leader_task: str, error: ExternalError) -> None:
         self.log.warning(
@@ -267,9 +314,14 @@ class Logs(Observer):
         self, kind: str, namespace: str, name: str, version: str, problem: str, versions: int
     ) -> None:
         self.log.warning(
-            "object.unreadable", kind=kind, namespace=namespace, name=name, version=version, problem=problem,
+            "object.unreadable",
+            kind=kind,
+            namespace=namespace,
+            name=name,
+            version=version,
+            problem=problem,
             versions=versions,
-        )  # fmt: skip
+        )
 
     def slack_connection_changed(self, channels: str, problem: str) -> None:
         """``problem`` is empty if the connection for buttons is established."""

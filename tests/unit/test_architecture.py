@@ -15,6 +15,11 @@ DAEMON = CHECKOUT / "daemon"
 CLOCK = DAEMON / "app/dependencies.py"
 FORBIDDEN = {("datetime", "now"), ("datetime", "utcnow"), ("datetime", "today"), ("date", "today")}
 MODULES = {"time", "random"}
+WITHOUT_KEYWORDS = {
+    *("AliasPath", "add", "at", "combine", "create_subprocess_exec", "first_closed", "gather", "has"),
+    *("index_kinds", "partial", "prctl", "read_parameters"),
+}
+"""These functions take any number of arguments, which therefore have no names."""
 
 
 def sources() -> list[Path]:
@@ -107,6 +112,40 @@ def test_no_function_has_over_60_lines() -> None:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and (node.end_lineno or 0) - node.lineno + 1 > 60
     }
     assert not too_long, "split the function"
+
+
+def list_names(node):
+    return {found.id for found in ast.walk(node) if isinstance(found, ast.Name)}
+
+
+def can_be_split(node):
+    """Whether this is ``a, b = x, y``, and no value reads an earlier target, as that of a swap does."""
+    match node:
+        case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)):
+            has_star = any(isinstance(part, ast.Starred) for part in (*targets, *values))
+            pairs = ((target, value) for index, target in enumerate(targets) for value in values[index + 1 :])
+            return not has_star and not any(list_names(target) & list_names(value) for target, value in pairs)
+    return False
+
+
+def lacks_keywords(node):
+    is_long_call = isinstance(node, ast.Call) and len(node.args) >= 5
+    return is_long_call and ast.unparse(node.func).rpartition(".")[2] not in WITHOUT_KEYWORDS
+
+
+@pytest.mark.parametrize(
+    ("breaks_rule", "wrong", "right"),
+    [(can_be_split, "a, b = x, y", "a, b = b, a"), (lacks_keywords, "f(a, b, c, d, e)", "f(a, b, c, d, e=e)")],
+)
+def test_each_line_states_one_fact(breaks_rule, wrong, right):
+    assert [any(map(breaks_rule, ast.walk(ast.parse(example)))) for example in (wrong, right)] == [True, False]
+    places = [
+        f"{path.relative_to(CHECKOUT)}:{node.lineno}"
+        for path in DAEMON.rglob("*.py")
+        for node in read_nodes(path)
+        if breaks_rule(node)
+    ]
+    assert places == []
 
 
 def test_no_test_imports_a_test() -> None:

@@ -63,7 +63,7 @@ async def _read_analysis(
         reading = await cluster.read_canary_status(settings, client, ref)
         await seen_version.require_in(reading.status, client, request.revision)
     now = client.clock.now()
-    plan_approval(reading.status, request, user, now, settings.correlation.clock_tolerance)
+    plan_approval(reading.status, request, user=user, now=now, clock_tolerance=settings.correlation.clock_tolerance)
     return describe_analysis(reading.status, reading.queries.canary(reading.status.canary), now)
 
 
@@ -77,7 +77,13 @@ async def _write_approval(
         async def plan() -> AnnotationChange:
             reading = await cluster.read_canary_status(settings, client, ref)
             await seen_version.require_in(reading.status, client, request.revision)
-            approval = plan_approval(reading.status, request, user, clock.now(), settings.correlation.clock_tolerance)
+            approval = plan_approval(
+                reading.status,
+                request,
+                user=user,
+                now=clock.now(),
+                clock_tolerance=settings.correlation.clock_tolerance,
+            )
             return AnnotationChange(reading.status.canary, approval, reading)
 
         change, canary = await cluster.change_annotations(client, plan)
@@ -160,8 +166,9 @@ def describe_stages(
             since = formats.parse_time(entered[-1]["since"]) or entry.since
         else:
             since = entry.since
-            entered.append({"stage": stage_weight, "soak": stage.soak if stage is not None else 0.0,
-                            "since": since.isoformat()})  # fmt: skip
+            entered.append(
+                {"stage": stage_weight, "soak": stage.soak if stage is not None else 0.0, "since": since.isoformat()}
+            )
         lasted = max(0.0, (end - since).total_seconds())
         entered[-1] |= {
             "weight": entry.weight,
@@ -171,10 +178,18 @@ def describe_stages(
         }
     entered_weights = {one["stage"] for one in entered}
     return entered + [
-        {"stage": stage.weight, "soak": stage.soak, "since": None, "weight": None, "lasted": 0.0, "left": stage.soak,
-         "over": False}
-        for stage in configured if stage.weight not in entered_weights
-    ]  # fmt: skip
+        {
+            "stage": stage.weight,
+            "soak": stage.soak,
+            "since": None,
+            "weight": None,
+            "lasted": 0.0,
+            "left": stage.soak,
+            "over": False,
+        }
+        for stage in configured
+        if stage.weight not in entered_weights
+    ]
 
 
 def _age(time: str, now: datetime.datetime) -> float | None:

@@ -76,7 +76,7 @@ async def _pause(
         async def plan() -> AnnotationChange:
             nonlocal owner
             canary = await cluster.read_canary(settings, client, ref)
-            await seen_version.require(settings, client, canary, revision, Intent("pause", reason))
+            await seen_version.require(settings, client, canary=canary, seen=revision, intent=Intent("pause", reason))
             if not canary.hold_webhook_types:
                 user_actions.require_gate_webhooks(canary)
             owner = owner or await gitops.warn_about_pause(build_owners(settings, client), canary)
@@ -85,9 +85,13 @@ async def _pause(
         change, canary = await cluster.change_annotations(client, plan)
         await apply_to_rollout(client, canary)
     document = {
-        "namespace": ref.namespace, "name": ref.name, "paused": canary.paused, "changed": bool(change.annotations),
-        "by": canary.paused_by or None, "reason": canary.paused_reason or None,
-    }  # fmt: skip
+        "namespace": ref.namespace,
+        "name": ref.name,
+        "paused": canary.paused,
+        "changed": bool(change.annotations),
+        "by": canary.paused_by or None,
+        "reason": canary.paused_reason or None,
+    }
     return document, canary.controller, owner
 
 
@@ -126,7 +130,7 @@ async def _resume(
 
         async def plan() -> AnnotationChange:
             canary = await cluster.read_canary(settings, client, ref)
-            await seen_version.require(settings, client, canary, revision, Intent("resume", reason))
+            await seen_version.require(settings, client, canary=canary, seen=revision, intent=Intent("resume", reason))
             changes = end_pause(canary)
             if canary.is_held:
                 changes |= holds.end_by_hand(canary, user)
@@ -135,21 +139,23 @@ async def _resume(
             return AnnotationChange(canary, _with_reason(changes, user, reason))
 
         async def let_through() -> tuple[Canary, bool]:
-            return await _let_through(settings, client, canary, Passage(user, reason), revision)
+            return await _let_through(settings, client, canary=canary, person=Passage(user, reason), revision=revision)
 
         change, canary = await cluster.change_annotations(client, plan)
         canary, has_passed = await user_actions.retry_conflicts(let_through, "Freeze")
         await apply_to_rollout(client, canary)
     passage = f"{describe_passage(canary)}; later ones are {canary.freeze}"
     return {
-        "namespace": ref.namespace, "name": ref.name, "paused": canary.paused,
+        "namespace": ref.namespace,
+        "name": ref.name,
+        "paused": canary.paused,
         "changed": bool(change.annotations) or has_passed,
-        **({"held": True} if canary.is_held else {}), **({"freeze": passage} if canary.freeze else {}),
+        **({"held": True} if canary.is_held else {}),
+        **({"freeze": passage} if canary.freeze else {}),
         "alerts": [
-            {"alertname": one.alertname, "since": one.starts_at.isoformat()}
-            for one in canary.active_alert_pauses
+            {"alertname": one.alertname, "since": one.starts_at.isoformat()} for one in canary.active_alert_pauses
         ],
-    }  # fmt: skip
+    }
 
 
 async def _let_through(
@@ -186,7 +192,9 @@ async def apply_to_rollout(client: KubernetesClient, canary: Canary) -> None:
 
     async def attempt() -> None:
         latest = await canaries.read(canary.ref)
-        plan = plan_limit(latest, holds.NextHold(latest.hold), find_limit(LimitFacts(latest)), None, now)
+        plan = plan_limit(
+            canary=latest, hold=holds.NextHold(latest.hold), limit=find_limit(LimitFacts(latest)), weight=None, now=now
+        )
         if plan.annotations:
             latest = await canaries.annotate(latest, plan.annotations)
         enforcement = plan.enforcement
@@ -220,7 +228,9 @@ def run_promote(options: argparse.Namespace) -> int:
         summary = {"namespace": ref.namespace, "name": ref.name, "result": result}
         terminal.print_document(summary, options.output, table=f"{ref}: {result}")
         return 0
-    document = asyncio.run(_promote(settings, ref, options.weight, options.revision, options.reason))
+    document = asyncio.run(
+        _promote(settings, ref, weight=options.weight, revision=options.revision, reason=options.reason)
+    )
     is_manual = document["controller"] == NO_CONTROLLER.traits.name
     table = _format_weight_request(document) if is_manual else _format_advance(document)
     terminal.print_document(document, options.output, table=daemon_check.add_absence(table, settings))
@@ -231,8 +241,8 @@ async def _promote_fully(settings: Settings, ref: CanaryRef, revision: str | Non
     """Returns the result for the person."""
     follow = f"to follow: {messages.pullback_command('status', ref)}"
     async with cluster.connect(settings) as client:
-        await _wake_frozen_controller(settings, client, ref, revision, reason)
-        promotion = FullPromotion(settings, client, ref, revision, reason)
+        await _wake_frozen_controller(settings, client, ref=ref, revision=revision, reason=reason)
+        promotion = FullPromotion(settings, client, ref=ref, revision=revision, reason=reason)
         reading, progress = await promotion.wait()
         canary = reading.status.canary
         if progress is Progress.PROMOTED:
@@ -243,7 +253,7 @@ async def _promote_fully(settings: Settings, ref: CanaryRef, revision: str | Non
         if canary.is_frozen:
             await _resume(settings, ref, end_alert_pauses=False, reason=reason, revision=canary.release)
         try:
-            await _promote(settings, ref, FULL_PERCENT, canary.revision, reason)
+            await _promote(settings, ref, weight=FULL_PERCENT, revision=canary.revision, reason=reason)
         except errors.PullbackError:
             # An earlier paste of this command can have taken effect since the first read.
             _, progress = await promotion.wait()
@@ -263,7 +273,9 @@ async def _wake_frozen_controller(
     canary = status.canary
     freeze = status.canary.freeze
     if freeze and freeze.waits and canary.is_resting and is_deployed(revision, canary, status.deployed):
-        await _let_through(settings, client, canary, Passage(await cluster.read_user(client), reason), revision)
+        await _let_through(
+            settings, client, canary=canary, person=Passage(await cluster.read_user(client), reason), revision=revision
+        )
 
 
 async def _promote(
@@ -291,8 +303,9 @@ async def _promote(
         if warning := policy.describe_client_side_apply(change.reading.view.store.own_routes(canary)):
             terminal.print_warning(warning)
         return _describe_promotion(change.reading, change.reading.describe(canary)) | {
-            "changed": bool(change.annotations), "resumed": annotations.PAUSED in change.annotations,
-        }  # fmt: skip
+            "changed": bool(change.annotations),
+            "resumed": annotations.PAUSED in change.annotations,
+        }
 
 
 def plan_advance(status: CanaryStatus, weight: float, revision: str, user: str) -> dict[str, str | None]:
@@ -322,9 +335,12 @@ def plan_advance(status: CanaryStatus, weight: float, revision: str, user: str) 
     # Without a controller, a pause would undo the requested weight.
     ended = _PAUSE if ends_pause else ()
     return {
-        annotations.ADVANCE_TO: f"{weight:g}", annotations.ADVANCE_BY: user, annotations.ADVANCE_REVISION: revision,
-        **dict.fromkeys(ended), **holds.end_by_hand(canary, user),
-    }  # fmt: skip
+        annotations.ADVANCE_TO: f"{weight:g}",
+        annotations.ADVANCE_BY: user,
+        annotations.ADVANCE_REVISION: revision,
+        **dict.fromkeys(ended),
+        **holds.end_by_hand(canary, user),
+    }
 
 
 def _next_weight(status: CanaryStatus) -> float | None:

@@ -125,13 +125,16 @@ def run_doctor(options: argparse.Namespace) -> int:
 def run_drill(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options)
     with ProgressLine("Starting the drill") as progress:
-        drill_run = runner.run(settings, runner.DrillOptions(
-            namespace=arguments.read_namespace(options, settings),
-            canary=options.canary,
-            alertmanager_urls=tuple(options.alertmanager_url),
-            timeout=options.timeout,
-            keep=options.keep,
-            report=progress.update,
-        ))  # fmt: skip
+        drill_run = runner.run(
+            settings,
+            runner.DrillOptions(
+                namespace=arguments.read_namespace(options, settings),
+                canary=options.canary,
+                alertmanager_urls=tuple(options.alertmanager_url),
+                timeout=options.timeout,
+                keep=options.keep,
+                report=progress.update,
+            ),
+        )
     terminal.print_text(format_result(drill_run, options.output))
     return 0 if drill_run.has_passed else 1

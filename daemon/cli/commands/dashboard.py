@@ -61,22 +61,34 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
         dependencies = Dependencies(client.clock)
         user = await cluster.read_user_or_login(client)
         view = build_cluster_view(settings, client, dependencies)
-        informers = follow_cluster(settings, dependencies, view, client, lambda *_: None, lambda: None)
+        informers = follow_cluster(
+            settings, dependencies, view=view, client=client, report_state=lambda *_: None, handle_sync=lambda: None
+        )
         async with following(settings, client, informers) as doubts:
             gates = cluster.build_gate_service(view, settings)
             queries = build_query_service(dependencies, view, gates, doubts.read)
-            shown = build_dashboard(local, dependencies, view, gates, queries, session, client)
+            shown = build_dashboard(
+                settings=local,
+                dependencies=dependencies,
+                view=view,
+                gates=gates,
+                query_service=queries,
+                session=session,
+                client=client,
+            )
             access = LocalAccess(secrets.token_urlsafe(32))
             actions = DashboardActions(
                 settings=settings, view=view, queries=queries, client=client, user=user, connection=connection
             )
             about = {"user": user, "cluster": client.server, "actions": list(NAMES)}
             app = web.Application(middlewares=[access.middleware()])
-            app.add_routes([
-                *QueryApi(shown.queries, _CacheHealth(informers, view, settings.dry_run_warning), _allow).routes(),
-                *DashboardServer(shown.queries.dashboard, _allow, about).routes(),
-                *ActionApi(actions, client).routes(),
-            ])  # fmt: skip
+            app.add_routes(
+                [
+                    *QueryApi(shown.queries, _CacheHealth(informers, view, settings.dry_run_warning), _allow).routes(),
+                    *DashboardServer(shown.queries.dashboard, _allow, about).routes(),
+                    *ActionApi(actions, client).routes(),
+                ]
+            )
             runner = web.AppRunner(app, access_log=None, shutdown_timeout=_SHUTDOWN_SECONDS)
             await runner.setup()
             try:

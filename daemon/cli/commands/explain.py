@@ -78,17 +78,21 @@ def _explain_alert(
         return _describe_decision(alert.fingerprint, alert.name, unmatched, rule=rule)
     snapshot = view.snapshots.build(match.ref, view.states.get_or_create(match.ref))
     evidence = match.as_evidence()
-    decision = evaluation.evaluate_alert(snapshot, alert, rule, settings.label_names, evidence)
+    decision = evaluation.evaluate_alert(snapshot, alert, rule=rule, labels=settings.label_names, evidence=evidence)
     if decision.verdict is not Verdict.IGNORE:
         # A webhook names one receiver for its group, and the API names those of each alert.
         routed = dataclasses.replace(alert, receivers=(*alert.receivers, receiver))
         decision = _check_is_polled(settings, routed, snapshot.canary) or decision
     would_write = decision.verdict is Verdict.ROLL_BACK and decision.reason is Reason.ALERT_FIRES
-    writes = [
-        f"{change.route} {change.path}: {change.before:g}% -> {change.after:g}%"
-        for patch in list_zero_patches(snapshot.routes)
-        for change in patch.changes
-    ] if would_write else []  # fmt: skip
+    writes = (
+        [
+            f"{change.route} {change.path}: {change.before:g}% -> {change.after:g}%"
+            for patch in list_zero_patches(snapshot.routes)
+            for change in patch.changes
+        ]
+        if would_write
+        else []
+    )
     return _describe_decision(
         alert.fingerprint, alert.name, decision, rule=rule, ref=match.ref, matched_by=match.detail, writes=writes
     )

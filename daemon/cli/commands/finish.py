@@ -138,7 +138,9 @@ async def _execute(settings: Settings, progress: FinishProgress, wait: float) ->
     async with cluster.connect(settings) as client:
         if stable is not None and seen is not None and not _runs_same_version(progress):
             route = ROUTE_KINDS[canary.object_kind.kind].resources[0]
-            await access_review.require(client, "patch", route, canary.ref.namespace, canary.object_ref.name)
+            await access_review.require(
+                client, verb="patch", resource=route, namespace=canary.ref.namespace, name=canary.object_ref.name
+            )
             canary = await prepare_subsets(settings, client, canary)
             reverts = KubernetesRevertClient(client, lambda _: USER)
             added = await reverts.promote_to_stable(canary, stable.template_hash, seen.template_hash)
@@ -203,12 +205,15 @@ def _result_document(progress: FinishProgress) -> dict[str, Any]:
     stable = progress.scene.stable
     workload = progress.scene.workload
     return {
-        "namespace": progress.canary.ref.namespace, "name": progress.canary.ref.name,
-        "revision": progress.canary.revision, "finished": progress.is_finished,
+        "namespace": progress.canary.ref.namespace,
+        "name": progress.canary.ref.name,
+        "revision": progress.canary.revision,
+        "finished": progress.is_finished,
         "waitsFor": None if progress.is_finished else progress.waits_for,
-        "stable": stable.name if stable else None, "images": list(stable.all_images) if stable else [],
+        "stable": stable.name if stable else None,
+        "images": list(stable.all_images) if stable else [],
         "canary": workload.name if workload else None,
-    }  # fmt: skip
+    }
 
 
 def _format_result(document: dict[str, Any], pods: str) -> str:

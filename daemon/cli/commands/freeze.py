@@ -124,7 +124,7 @@ async def _freeze(settings: Settings, namespace: str | None, reason: str) -> _Re
             for name in unconfirmed if result.is_view_whole else ():
                 await _store_shares(client, view, name)
             for canary in canaries:
-                await _check(settings, client, view.store, canary, result)
+                await _check(settings, client, store=view.store, canary=canary, result=result)
     return result
 
 
@@ -196,7 +196,9 @@ async def _await_daemon(settings: Settings, client: KubernetesClient, result: _R
 async def _store_shares(client: KubernetesClient, view: ClusterView, namespace: str) -> None:
     """A daemon that comes later knows only the weights that it has recorded, and would lower all others to 0%."""
     if (freeze := view.store.freeze(namespace)) is not None:
-        missing = entries.find_missing(view.store, view.snapshots, freeze, view.store.canaries_in(namespace), None)
+        missing = entries.find_missing(
+            view.store, view.snapshots, freeze=freeze, canaries=view.store.canaries_in(namespace), now=None
+        )
         with contextlib.suppress(errors.ExternalError):
             await KubernetesFreezeClient(client).record(freeze, *missing)
 

@@ -122,7 +122,9 @@ class FullPromotion:
         async def plan() -> AnnotationChange:
             nonlocal missing
             status = (await self._read())[0].status
-            changes, missing = user_actions.plan_missing_approval(status, self.reason, user, now, tolerance)
+            changes, missing = user_actions.plan_missing_approval(
+                status, self.reason, user=user, now=now, clock_tolerance=tolerance
+            )
             return AnnotationChange(status.canary, changes)
 
         await cluster.change_annotations(self.client, plan)

@@ -121,7 +121,9 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
         terminal.print_warning(warning)
     installation = fleet.installation
     urls = [str(one) for one in (fleet.alertmanager, fleet.prometheus) if one]
-    for one in await mutual_tls.examine(installation.settings, installation.client, fleet.store, canaries, urls):
+    for one in await mutual_tls.examine(
+        installation.settings, installation.client, store=fleet.store, canaries=canaries, urls=urls
+    ):
         terminal.print_warning(f"{one.observed}; {one.fix}")
     await gitops.warn_about_setup(installation.settings, installation.client, fleet.store, canaries)
     if options.output == "rules":
@@ -230,7 +232,7 @@ async def _find_monitoring(
 
     def find(program: str, configured: str, access: Access, namespace: str = "") -> Endpoint | None:
         def build(url: str) -> Endpoint:
-            found = Endpoint(url, services, api, session, access)
+            found = Endpoint(url, services, api=api, session=session, access=access)
             if found.namespace == monitoring.OPENSHIFT_NAMESPACE and not access.bearer_token_file:
                 raise MissingError(f"{found} needs a token; see OpenShift in docs/how-to/monitoring.md")
             return found.reached_at(found.url)
@@ -239,7 +241,9 @@ async def _find_monitoring(
         try:
             if configured and not given:
                 return build(configured)
-            return monitoring.find_endpoint(program, given or "", services, build, namespace)
+            return monitoring.find_endpoint(
+                program, url=given or "", services=services, build=build, preferred_namespace=namespace
+            )
         except MissingError as error:
             if given:
                 raise

@@ -54,12 +54,17 @@ def run_revert(options: argparse.Namespace) -> int:
     ref = arguments.read_canary_ref(options, settings)
     reason = options.reason
     options = _read_target(options)
-    plan = asyncio.run(build_plan(settings, ref, options.to_revision, options.to, options.revision))
+    plan = asyncio.run(build_plan(settings, ref, number=options.to_revision, target=options.to, seen=options.revision))
     if plan is None:
         return rollback_commands.request_rollback(
-            settings, ref, reason=reason or "pullback revert: the revision is not promoted yet", dry_run=False,
-            wait=min(options.wait, _MAX_ROLLBACK_WAIT), output=options.output, revision=options.revision,
-        )  # fmt: skip
+            settings,
+            ref,
+            reason=reason or "pullback revert: the revision is not promoted yet",
+            dry_run=False,
+            wait=min(options.wait, _MAX_ROLLBACK_WAIT),
+            output=options.output,
+            revision=options.revision,
+        )
     asyncio.run(gitops.warn_about_revert(settings, plan))
     if plan.choice is not None and not options.yes:
         if not terminal.can_confirm("revert"):
@@ -142,7 +147,7 @@ async def build_plan(
         # The undo of people, or an earlier call of this command, also replaces the pod template. Only the plan tells.
         if seen is not None and not canary.is_named(seen.partition("@")[0]):
             confirmations.require_seen(status, seen, intent)
-        plan = await _plan_canary(client, view, canary, number, target)
+        plan = await _plan_canary(client, view, canary=canary, number=number, target=target)
     if plan is not None and _replaces_template(plan) and not is_deployed(seen, status.canary, status.deployed):
         deployed = _format_images(plan.state.workload.all_images)
         problem = f"{deployed} was deployed after revision {seen}, so nothing is changed"
@@ -168,10 +173,10 @@ async def _plan_canary(
 ) -> PlannedRevert | None:
     return await plan_revert(
         canary,
-        view.snapshots.weight(canary),
-        view.store.revisions(canary.ref),
-        _build_client(client),
-        number,
+        weight=view.snapshots.weight(canary),
+        revisions=view.store.revisions(canary.ref),
+        reverts=_build_client(client),
+        number=number,
         rollbacks=view.store.records(canary.ref),
         workload=view.store.workload(canary),
         target=target,
@@ -187,7 +192,11 @@ async def _renew(settings: Settings, confirmed: PlannedRevert, options: argparse
             return confirmed  # half of an undo, such as its ConfigMap, would look like a new release
         view = await cluster.read_cluster(settings, client, about=confirmed.canary.ref)
         canary = view.store.canary(ref)
-        plan = await _plan_canary(client, view, canary, options.to_revision, options.to) if canary else None
+        plan = (
+            await _plan_canary(client, view, canary=canary, number=options.to_revision, target=options.to)
+            if canary
+            else None
+        )
         history, _ = await reverts.read_history(confirmed.canary)
     if plan is None or not _is_confirmed(plan, confirmed, history):
         name = confirmed.state.workload.name
@@ -243,7 +252,7 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason:
         plan = await _prepare(settings, client, plan)
         if plan.choice is not None:
             user = await cluster.read_user_or_login(client)
-            begun = await reverter.begin(plan.canary, plan.state, plan.choice, user, reason)
+            begun = await reverter.begin(plan.canary, plan.state, choice=plan.choice, by=user, reason=reason)
             done = dataclasses.replace(begun.restoration, sharers=plan.restoration.sharers)
             plan = dataclasses.replace(plan, restoration=done)
         started_at = clock.now()
@@ -274,7 +283,12 @@ async def _prepare(settings: Settings, client: KubernetesClient, plan: PlannedRe
     canary = await prepare_subsets(settings, client, plan.canary)
     if canary == plan.canary:
         return plan
-    return await plan_revert(canary, 0.0, (), _build_client(client), plan.choice.template.number) or plan
+    return (
+        await plan_revert(
+            canary, weight=0.0, revisions=(), reverts=_build_client(client), number=plan.choice.template.number
+        )
+        or plan
+    )
 
 
 def _describe_step(step: revert_steps.RevertStep) -> str:
@@ -283,7 +297,7 @@ def _describe_step(step: revert_steps.RevertStep) -> str:
 
 async def _return_to_primary(
     settings: Settings, client: KubernetesClient, canary: Canary, wait: float
-) -> revert_steps.RevertStep:  # fmt: skip
+) -> revert_steps.RevertStep:
     """Deploys the reverted version to the primary, and then moves all requests back to it.
 
     After a failed promotion, Flagger leaves them at the pods of the target.
@@ -314,14 +328,17 @@ def _build_client(client: KubernetesClient) -> KubernetesRevertClient:
 
 def _result_document(
     plan: PlannedRevert, state: RevertState, step: revert_steps.RevertStep, seconds: float, *, has_waited: bool
-) -> dict[str, Any]:  # fmt: skip
+) -> dict[str, Any]:
     results = {revert_steps.Finished: "finished", revert_steps.Failed: "failed"}
     revert = state.workload.revert
     return {
-        "namespace": plan.canary.ref.namespace, "name": plan.canary.ref.name,
+        "namespace": plan.canary.ref.namespace,
+        "name": plan.canary.ref.name,
         "state": results.get(type(step), "waiting" if has_waited else "written"),
         "detail": getattr(step, "detail", "") or None,
-        "workload": state.workload.name, "images": list(state.workload.all_images), "changed": plan.choice is not None,
+        "workload": state.workload.name,
+        "images": list(state.workload.all_images),
+        "changed": plan.choice is not None,
         "by": revert.by if revert is not None else None,
         "at": revert.at.isoformat() if revert is not None else None,
         "deployed": plan.is_deployed,
@@ -333,7 +350,7 @@ def _result_document(
         "partial": bool(plan.restoration.suspects),
         "seconds": round(seconds, 1),
         "sharedImage": failed_builds.find_kept_build(plan.state.workload, state.workload) or None,
-    }  # fmt: skip
+    }
 
 
 def _format_question(plan: PlannedRevert, choice: ChosenVersion) -> str:
@@ -347,13 +364,15 @@ def _format_question(plan: PlannedRevert, choice: ChosenVersion) -> str:
     if choice.is_deployed:
         release = f"{canary.ref}: {name} is on its way ({choice.evidence})"
         return "\n".join([release, "  skips the remaining steps of its release", *config_maps, "revert?"])
-    return "\n".join([
-        f"{canary.ref}: {workload.name} runs {deployed}",
-        f"  reverts to revision {template.number}: {name} ({choice.evidence})",
-        *config_maps,
-        f"  writes the pod template of {workload.name}{restart}{controller_of(canary).describe_revert(canary)}",
-        "revert?",
-    ])  # fmt: skip
+    return "\n".join(
+        [
+            f"{canary.ref}: {workload.name} runs {deployed}",
+            f"  reverts to revision {template.number}: {name} ({choice.evidence})",
+            *config_maps,
+            f"  writes the pod template of {workload.name}{restart}{controller_of(canary).describe_revert(canary)}",
+            "revert?",
+        ]
+    )
 
 
 def _format_images(images: Iterable[str]) -> str:

@@ -48,9 +48,14 @@ def run_rollback(options: argparse.Namespace) -> int:
     settings = cluster.load_daemon_settings(options, checks_access=False)
     ref = arguments.read_canary_ref(options, settings)
     return request_rollback(
-        settings, ref, reason=options.reason, dry_run=options.dry_run, wait=options.wait, output=options.output,
+        settings,
+        ref,
+        reason=options.reason,
+        dry_run=options.dry_run,
+        wait=options.wait,
+        output=options.output,
         revision=options.revision,
-    )  # fmt: skip
+    )
 
 
 def request_rollback(
@@ -86,23 +91,35 @@ async def start_rollback(
         canary, rollbacks = await cluster.read_for_rollback(settings, client, ref)
         # A rehearsal must not be offered a real rollback.
         intent = OTHER_ACTION if dry_run else Intent("rollback", reason)
-        await seen_version.require(settings, client, canary, revision, intent)
+        await seen_version.require(settings, client, canary=canary, seen=revision, intent=intent)
         rollback = next(
-            (one for one in rollbacks
-             if not one.is_finished and one.revision == canary.revision and (dry_run or not one.dry_run)),
+            (
+                one
+                for one in rollbacks
+                if not one.is_finished and one.revision == canary.revision and (dry_run or not one.dry_run)
+            ),
             None,
-        )  # fmt: skip
+        )
         if rollback is None and not dry_run:
             rollback = await _find_completed(settings, client, canary, rollbacks)
         is_new = rollback is None
         if rollback is None:
             now = client.clock.now()
             request = NewRollback(
-                namespace=ref.namespace, name=next_record_name(canary, rollbacks, dry_run=dry_run),
-                canary=canary.ref, revision=canary.revision, trigger=Trigger.MANUAL, reason=reason,
-                requested_by=await cluster.read_user_or_login(client), alert=None, dry_run=dry_run,
-                started_at=now, decided_at=now, analysis_id=canary.analysis_id, canary_kind=canary.object_kind,
-            )  # fmt: skip
+                namespace=ref.namespace,
+                name=next_record_name(canary, rollbacks, dry_run=dry_run),
+                canary=canary.ref,
+                revision=canary.revision,
+                trigger=Trigger.MANUAL,
+                reason=reason,
+                requested_by=await cluster.read_user_or_login(client),
+                alert=None,
+                dry_run=dry_run,
+                started_at=now,
+                decided_at=now,
+                analysis_id=canary.analysis_id,
+                canary_kind=canary.object_kind,
+            )
             rollback = await rollback_client.KubernetesRollbackClient(client).create(request)
         if wait > 0:
             rollback = await _wait_until(client, rollback, wait, lambda one: one.phase in _AT_ZERO | _UNSUCCESSFUL)
@@ -154,9 +171,7 @@ def _describe_progress(rollback: Rollback) -> str:
     return f"Rollback {rollback.namespace}/{rollback.name}: {rollback.phase}{message}"
 
 
-def _format_rollback(
-    rollback: Rollback, *, is_new: bool, wait: float, now: Callable[[], datetime.datetime]
-) -> str:  # fmt: skip
+def _format_rollback(rollback: Rollback, *, is_new: bool, wait: float, now: Callable[[], datetime.datetime]) -> str:
     state = "created" if is_new else "has already ended" if rollback.is_finished else "already active"
     lines = [f"Rollback {rollback.namespace}/{rollback.name} {state}: {rollback.phase}"]
     if rollback.message:
@@ -182,7 +197,9 @@ def run_release(options: argparse.Namespace) -> int:
     """Exit code 0 if the rollback has ended (with ``--wait 0``: if the release is requested), else 1."""
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
-    rollback, document = asyncio.run(_release(settings, ref, options.reason, options.wait, options.revision))
+    rollback, document = asyncio.run(
+        _release(settings, ref, reason=options.reason, wait=options.wait, revision=options.revision)
+    )
     table = _format_release(rollback, document, has_waited=options.wait > 0)
     terminal.print_document(document, options.output, table=table)
     return 0 if rollback.is_finished or options.wait == 0 else 1
@@ -194,7 +211,9 @@ async def _release(
     """The document describes the cluster as it is after the release."""
     async with cluster.connect(settings) as client:
         user = await cluster.read_user(client)
-        rollback, before, owner = await _request_release(settings, client, ref, user, reason, revision)
+        rollback, before, owner = await _request_release(
+            settings, client, named=ref, user=user, reason=reason, revision=revision
+        )
         if wait > 0:
             rollback = await _wait_until(client, rollback, wait, lambda one: one.is_finished)
         after = await cluster.read_cluster(settings, client, about=ref) if wait > 0 else before
@@ -202,8 +221,12 @@ async def _release(
     left = _list_replaced(after, rollback)
     canary = snapshot.canary
     return rollback, {
-        "namespace": rollback.namespace, "name": rollback.canary.name, "record": rollback.name,
-        "revision": rollback.revision, "releasedBy": rollback.released_by, "reason": rollback.released_reason or None,
+        "namespace": rollback.namespace,
+        "name": rollback.canary.name,
+        "record": rollback.name,
+        "revision": rollback.revision,
+        "releasedBy": rollback.released_by,
+        "reason": rollback.released_reason or None,
         "phase": rollback.phase.value,
         "restored": [one for one in _list_replaced(before, rollback) if one not in left] if canary else [],
         "notRestored": left,
@@ -213,7 +236,7 @@ async def _release(
         "gitopsOwner": owner or None,
         "retry": _retry_command(canary) or None,
         "overruled": canary is not None and canary.overrule is not None,
-    }  # fmt: skip
+    }
 
 
 def _list_replaced(view: ClusterView, rollback: Rollback) -> list[str]:
@@ -249,7 +272,7 @@ async def _request_release(
         owner = await gitops.warn_about_release(build_owners(settings, client), view, canary)
         # An earlier rollback of this version would still stop its own revision, and count against it in a revert.
         for record in findings if rollback in findings else [rollback]:
-            view.store.put_record(await _mark_released(client, record, view, user, reason))
+            view.store.put_record(await _mark_released(client, known=record, view=view, user=user, reason=reason))
         return view.store.record(ref, rollback.name) or rollback, view, owner
 
     return await user_actions.retry_conflicts(attempt, "Rollback")

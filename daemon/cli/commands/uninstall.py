@@ -41,7 +41,9 @@ async def run(settings: Settings, daemon: str, job: str | None) -> int:
         deployment = await changes.find(client, DEPLOYMENTS, namespace, name) if job else None
         if job and not _is_run_as_hook(await changes.find(client, JOBS, namespace, job) or {}, deployment):
             # A Job is immutable, so the next upgrade would fail while this one exists.
-            await client.merge(USER, JOBS, namespace, job, {"spec": {"ttlSecondsAfterFinished": 0}})
+            await client.merge(
+                actor=USER, resource=JOBS, namespace=namespace, name=job, body={"spec": {"ttlSecondsAfterFinished": 0}}
+            )
             terminal.print_text("Neither Helm nor Argo CD has started this Job, so nothing is changed")
             return 0
         lease = KubernetesLeaseClient(client, namespace=settings.lease.namespace or namespace, name=settings.lease.name)

@@ -162,7 +162,7 @@ class _Release:
             return ended
         why = f"{self._awaited} {health.why}".strip()
         if self._gate is not None:
-            answer = pipeline_gate.ask(self._gate, view, self._settings, canary, workload)
+            answer = pipeline_gate.ask(self._gate, view, settings=self._settings, canary=canary, workload=workload)
             if answer.is_rolled_back:
                 return _Outcome(Result.FAILED, why, record)
             if answer.is_open and has_seen_daemon:
@@ -190,7 +190,7 @@ class _Release:
         self._is_running = not await read_downtime(self._settings, self._client)
         await read_measurements(self._client, view.store, [canary])
         health = _read_health(self._settings, view, view.store.canary(ref) or canary, is_running=self._is_running)
-        return _Reading(view, canary, workload, record, health)
+        return _Reading(view, canary, workload=workload, record=record, health=health)
 
     async def _find_end(self, reading: _Reading) -> _Outcome | None:
         view, canary, _, record, health = reading
@@ -202,7 +202,9 @@ class _Release:
         if self._is_running and _lacks_reason(view, canary):
             self._failed_after = waited if self._failed_after is None else self._failed_after
             is_current &= waited >= min(timeout, self._failed_after + _REASON_SECONDS)
-        ended = is_current and _find_result(view, canary, health, self._template, waited, is_settled=is_settled)
+        ended = is_current and _find_result(
+            view, canary, health=health, template=self._template, waited=waited, is_settled=is_settled
+        )
         self._awaited = await self._describe_awaited(canary) if ended and not _EXIT_CODES[ended[0]] else ""
         if not ended or self._awaited:
             return None
@@ -232,12 +234,13 @@ class _Release:
             # The protection and its limits are said once, and again when they change.
             shown = rest if assurance == self._assurance else why
             terminal.print_text(f"{self._waited:5.0f} s  {progress}  {shown}", sys.stderr)
-            self._printed, self._assurance = news, assurance if assurance in why else self._assurance
+            self._printed = news
+            self._assurance = assurance if assurance in why else self._assurance
 
 
 async def _wait(settings: Settings, ref: CanaryRef, timeout: float, gate: WebhookType | None = None) -> _Outcome:
     async with cluster.connect(settings) as client:
-        return await _Release(settings, client, ref, timeout, gate).follow()
+        return await _Release(settings, client, ref=ref, timeout=timeout, gate=gate).follow()
 
 
 async def _has_stable_data(client: KubernetesClient, canary: Canary, tracked: str) -> bool | None:

@@ -146,12 +146,19 @@ def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, 
     names = [str(one.ref) for one in canaries]
     long = [terminal.measure(name) > width * _LONGEST_NAME for name in names]
     head, *table = terminal.format_table(
-        [{"canary": "" if is_long else name, "weight": terminal.format_weight(one.weight),
-          "state": label_health(one.health), "since": format_age(now, one.health.since), "why": one.health.why}
-         for name, is_long, one in zip(names, long, canaries, strict=True)],
+        [
+            {
+                "canary": "" if is_long else name,
+                "weight": terminal.format_weight(one.weight),
+                "state": label_health(one.health),
+                "since": format_age(now, one.health.since),
+                "why": one.health.why,
+            }
+            for name, is_long, one in zip(names, long, canaries, strict=True)
+        ],
         {"CANARY": "canary", "WEIGHT": "weight", "STATE": "state", "SINCE": "since", "WHY": "why"},
         empty="",
-    ).splitlines()  # fmt: skip
+    ).splitlines()
     rows = []
     for name, is_long, line, one in zip(names, long, table, canaries, strict=True):
         above = [name] if is_long else []
@@ -244,19 +251,31 @@ def _format_canaries(canaries: list[dict[str, Any]]) -> str:
     for one in canaries:
         gate = one["gates"].get("confirm-traffic-increase")
         stage = one["stage"]
-        rows.append(one | {
-            "gate": None if gate is None else "open" if gate["open"] else gate["reason"],
-            "weight": describe_weight(one),
-            "stage": f"{stage['weight']:g}%" if stage else None,
-            "left": None if stage is None else describe_duration(stage["left"]) if stage["left"] > 0 else "done",
-        })  # fmt: skip
+        rows.append(
+            one
+            | {
+                "gate": None if gate is None else "open" if gate["open"] else gate["reason"],
+                "weight": describe_weight(one),
+                "stage": f"{stage['weight']:g}%" if stage else None,
+                "left": None if stage is None else describe_duration(stage["left"]) if stage["left"] > 0 else "done",
+            }
+        )
     return terminal.format_table(
         rows,
-        {"NAMESPACE": "namespace", "CANARY": "name", "CONTROLLER": "controller", "PHASE": "phase",
-         "REVISION": "revision", "WEIGHT": "weight", "STAGE": "stage", "SOAK-LEFT": "left", "TRAFFIC-INCREASE": "gate",
-         "ROLLBACK": "rollback"},
+        {
+            "NAMESPACE": "namespace",
+            "CANARY": "name",
+            "CONTROLLER": "controller",
+            "PHASE": "phase",
+            "REVISION": "revision",
+            "WEIGHT": "weight",
+            "STAGE": "stage",
+            "SOAK-LEFT": "left",
+            "TRAFFIC-INCREASE": "gate",
+            "ROLLBACK": "rollback",
+        },
         empty="no canaries",
-    )  # fmt: skip
+    )
 
 
 def _format_canary(canary: dict[str, Any]) -> str:
@@ -350,13 +369,22 @@ def _describe_settings(canary: dict[str, Any]) -> Iterator[tuple[str, str]]:
 
 def _format_rollbacks(rollbacks: list[dict[str, Any]]) -> str:
     return terminal.format_table(
-        [one | {key: terminal.format_seconds(one[key]) for key in ("secondsToZero", "secondsToProof")}
-         for one in rollbacks],
-        {"NAMESPACE": "namespace", "ROLLBACK": "name", "REASON": "reason", "PHASE": "phase",
-         "TO-ZERO": "secondsToZero", "TO-PROOF": "secondsToProof", "CORRECTIONS": "driftCorrections",
-         "MESSAGE": "message"},
+        [
+            one | {key: terminal.format_seconds(one[key]) for key in ("secondsToZero", "secondsToProof")}
+            for one in rollbacks
+        ],
+        {
+            "NAMESPACE": "namespace",
+            "ROLLBACK": "name",
+            "REASON": "reason",
+            "PHASE": "phase",
+            "TO-ZERO": "secondsToZero",
+            "TO-PROOF": "secondsToProof",
+            "CORRECTIONS": "driftCorrections",
+            "MESSAGE": "message",
+        },
         empty="no rollbacks",
-    )  # fmt: skip
+    )
 
 
 def _format_follow_ups(rollbacks: list[dict[str, Any]]) -> str:
@@ -376,15 +404,24 @@ def list_open_follow_ups(rollback: dict[str, Any]) -> Iterator[str]:
 def _format_notices(rollbacks: list[dict[str, Any]]) -> str:
     """Notices that a channel has not accepted."""
     undelivered = [
-        notice | {
+        notice
+        | {
             "rollback": f"{one['namespace']}/{one['name']}",
             "messages": ", ".join(notice["pending"] + notice["rejected"]),
         }
-        for one in rollbacks for notice in one["notices"] if notice["pending"] or notice["rejected"]
-    ]  # fmt: skip
+        for one in rollbacks
+        for notice in one["notices"]
+        if notice["pending"] or notice["rejected"]
+    ]
     return terminal.format_table(
         undelivered,
-        {"ROLLBACK": "rollback", "CHANNEL": "channel", "UNDELIVERED": "messages", "ATTEMPTS": "attempts",
-         "REJECTED": "rejectedAt", "ERROR": "error"},
+        {
+            "ROLLBACK": "rollback",
+            "CHANNEL": "channel",
+            "UNDELIVERED": "messages",
+            "ATTEMPTS": "attempts",
+            "REJECTED": "rejectedAt",
+            "ERROR": "error",
+        },
         empty="",
-    )  # fmt: skip
+    )

@@ -116,8 +116,10 @@ def format_table(
     while width is not None and sum(widths) + 3 * (len(widths) - 1) > width and max(widths) > _MIN_COLUMN_WIDTH:
         widths[widths.index(max(widths))] -= 1
     cells = [list(map(fit_to_width, line, widths, strict=True)) for line in cells]
-    return "\n".join("   ".join(cell + " " * (width - measure(cell)) for cell, width in zip(line, widths, strict=True))
-                     .rstrip() for line in cells)  # fmt: skip
+    return "\n".join(
+        "   ".join(cell + " " * (width - measure(cell)) for cell, width in zip(line, widths, strict=True)).rstrip()
+        for line in cells
+    )
 
 
 def align(rows: Iterable[tuple[str, str]], indent: str = "  ") -> list[str]:

@@ -65,14 +65,25 @@ def correlate_alert(
     is_settled = result.ref is not None and not result.is_about_application
     if is_settled or index.fallback is not DefaultMode.AUTO:
         return result
-    return _correlate_without_constants(result, labels, generator_url, index, correlate) or result
+    return (
+        _correlate_without_constants(
+            first=result, labels=labels, generator_url=generator_url, index=index, correlate=correlate
+        )
+        or result
+    )
 
 
 def correlate_among(
     labels: Mapping[str, str], generator_url: str, index: CanaryIndex, correlate: Correlate, refs: Collection[CanaryRef]
 ) -> CorrelationResult:
     """What an alert that names nothing would mean if exactly these canaries were active."""
-    return _correlate_with_expression(index.reader.without_external(labels), generator_url, index, correlate, refs)
+    return _correlate_with_expression(
+        labels=index.reader.without_external(labels),
+        generator_url=generator_url,
+        index=index,
+        correlate=correlate,
+        assumed=refs,
+    )
 
 
 def _correlate_without_constants(

@@ -121,10 +121,14 @@ class LabelReader:
     def __init__(self, names: LabelNames) -> None:
         self._names = names
         groups = {
-            Kind.ROUTE: names.route, Kind.POD: names.pod, Kind.HOST: names.host,
-            Kind.VERSION: names.version, Kind.APPLICATION: names.application, Kind.WORKLOAD: names.workload,
+            Kind.ROUTE: names.route,
+            Kind.POD: names.pod,
+            Kind.HOST: names.host,
+            Kind.VERSION: names.version,
+            Kind.APPLICATION: names.application,
+            Kind.WORKLOAD: names.workload,
             Kind.CANARY: names.canary,
-        }  # fmt: skip
+        }
         self._namespace_labels = tuple(map(normalise_label, names.namespace))
         self._kinds = {
             prefix + normalise_label(label): Kind.SERVICE
@@ -175,8 +179,10 @@ class LabelReader:
         refusal = ""
         if namespace != reporter and not is_trusted:
             if _describes_other_namespace(namespace_label, named):
-                refusal = (f'namespace {reporter} reports about {namespace_label}="{namespace}", but is not in '
-                           "correlation.infrastructure_namespaces")  # fmt: skip
+                refusal = (
+                    f'namespace {reporter} reports about {namespace_label}="{namespace}", but is not in '
+                    "correlation.infrastructure_namespaces"
+                )
                 named = {label: kind for label, kind in named.items() if label in self._names.canary[:1]}
             else:
                 namespace = reporter
@@ -184,11 +190,17 @@ class LabelReader:
         scope = reporter if refusal else namespace
         # Hosts and backends are unique in the cluster, so a gateway needs no label for their namespace.
         wide_scope = "" if is_trusted and not namespace_label else scope
-        found = [one for label, kind in named.items() for one in _parse(kind, label, labels[label], scope, wide_scope)]
+        found = [
+            one
+            for label, kind in named.items()
+            for one in _parse(kind, label, value=labels[label], scope=scope, wide_scope=wide_scope)
+        ]
         is_caller = is_reported_by_caller(labels) and any(map(_is_destination, found))
         own = {label: value for label, value in labels.items() if not is_caller or label.startswith(_DESTINATION)}
         references = tuple(_weigh(found, is_caller=is_caller, is_relayed=scope != reporter))
-        return Subject(namespace, references, own, self._find_stable_label(own), refusal)
+        return Subject(
+            namespace, references, own_labels=own, stable_label=self._find_stable_label(own), refusal=refusal
+        )
 
     def _find_stable_label(self, labels: Mapping[str, str]) -> str:
         for label, value in labels.items():
@@ -270,7 +282,7 @@ def _parse(kind: Kind, label: str, value: str, scope: str, wide_scope: str) -> I
     is_traefik = kind is Kind.SERVICE and "@kubernetes" in value
     is_nginx = label == "canary" and value.startswith(wide_scope) and value.count("-") > 1
     if (is_traefik or is_nginx) and (backend := _name_backend(value)):
-        yield Reference(Kind.BACKEND, label, value, backend, wide_scope)
+        yield Reference(kind=Kind.BACKEND, label=label, value=value, name=backend, namespace=wide_scope)
         if is_traefik:
             return
     name = value
@@ -304,7 +316,7 @@ def _parse(kind: Kind, label: str, value: str, scope: str, wide_scope: str) -> I
     elif kind is Kind.SERVICE and "/" in value:
         namespace, _, name = value.rpartition("/")
         scope = namespace if label.startswith(_EXPORTED) and not wide_scope else scope
-    yield Reference(kind, label, value, name, scope, pod_hash, position=position)
+    yield Reference(kind, label, value=value, name=name, namespace=scope, pod_hash=pod_hash, position=position)
 
 
 def _is_destination(reference: Reference) -> bool:

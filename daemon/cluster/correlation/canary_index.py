@@ -34,9 +34,17 @@ HostLookup = Callable[[str], Iterable[CanaryRef]]
 object can have thousands of hosts and thousands of canaries."""
 
 _RANKS = {
-    Kind.CANARY: 0, Kind.WORKLOAD: 1, Kind.POD: 2, Kind.BACKEND: 3, Kind.SERVICE: 3, Kind.APPLICATION: 3,
-    Kind.ROUTE: 4, Kind.HOST: 5, Kind.VERSION: 6, Kind.OTHER: 7,
-}  # fmt: skip
+    Kind.CANARY: 0,
+    Kind.WORKLOAD: 1,
+    Kind.POD: 2,
+    Kind.BACKEND: 3,
+    Kind.SERVICE: 3,
+    Kind.APPLICATION: 3,
+    Kind.ROUTE: 4,
+    Kind.HOST: 5,
+    Kind.VERSION: 6,
+    Kind.OTHER: 7,
+}
 """The most exact kind has the lowest rank."""
 _SHARED_KINDS = frozenset({Kind.ROUTE, Kind.HOST, Kind.VERSION})
 """Several applications can have the same value, so it only means a canary that is active."""
@@ -98,8 +106,14 @@ class CorrelationResult:
     """With UNMATCHED: those that have an object with one of the ``names``."""
 
     def as_evidence(self, *, is_current: bool = False) -> AlertEvidence:
-        doubts = self.other_rollback, self.other_owner
-        return AlertEvidence(self.names_pods, self.is_exact, is_current, self.is_about_application, *doubts)
+        return AlertEvidence(
+            names_pods=self.names_pods,
+            names_canary=self.is_exact,
+            is_current=is_current,
+            is_about_application=self.is_about_application,
+            other_rollback=self.other_rollback,
+            other_owner=self.other_owner,
+        )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -194,7 +208,7 @@ class CanaryIndex:
             for one in filter(_lacks_namespace, subject.references)
             if not is_about_canary or (one.kind in {Kind.CANARY, Kind.WORKLOAD} and one.label not in selected)
         }
-        result = self._select(subject, hits, cluster, unplaced, selected)
+        result = self._select(subject, hits, cluster=cluster, unplaced=unplaced, selected=selected)
         if result is not None and result.ref is not None and selected:
             # The labels of the alert outrank those of its expression.
             own = [hit for hit in hits if hit.reference.label not in map(normalise_label, selected)]

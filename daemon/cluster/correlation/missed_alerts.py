@@ -21,11 +21,17 @@ MAX_ALERTS = 10
 def build(
     alert: Alert, reason: str, detail: str, candidates: tuple[CanaryRef, ...], now: datetime.datetime
 ) -> MissedAlert:
-    name = truncate_line(alert.name or alert.fingerprint, 100)
-    detail = truncate_line(detail, 400)
-    is_urgent = reason in REASONS and not alert.suppression
     return MissedAlert(
-        *alert.key, name, reason, detail, candidates, now, not alert.firing, is_urgent, bool(alert.suppression)
+        fingerprint=alert.fingerprint,
+        starts_at=alert.starts_at,
+        alertname=truncate_line(alert.name or alert.fingerprint, 100),
+        reason=reason,
+        detail=truncate_line(detail, 400),
+        candidates=candidates,
+        at=now,
+        is_resolved=not alert.firing,
+        is_urgent=reason in REASONS and not alert.suppression,
+        is_suppressed=bool(alert.suppression),
     )
 
 

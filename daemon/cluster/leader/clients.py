@@ -44,7 +44,11 @@ class KubernetesLeaseClient:
             "resourceVersion": record.resource_version,
         }
         body = _write(metadata, record)
-        return self._parse(await self._client.replace(DAEMON, LEASES, self._namespace, self._name, body))
+        return self._parse(
+            await self._client.replace(
+                actor=DAEMON, resource=LEASES, namespace=self._namespace, name=self._name, body=body
+            )
+        )
 
     def _parse(self, document: Mapping[str, Any]) -> LeaderElectionRecord:
         record = read_lease(document)

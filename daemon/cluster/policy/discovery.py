@@ -207,10 +207,14 @@ def find_primary(claims: Sequence[RouteClaim], held: Collection[RouteRef] = ()) 
     return min(
         claims,
         key=lambda one: (
-            one.route.ref not in held, one.route.ref.namespace != one.owner, not one.annotated, not one.weighted,
-            _kind_order(one.route), one.key,
+            one.route.ref not in held,
+            one.route.ref.namespace != one.owner,
+            not one.annotated,
+            not one.weighted,
+            _kind_order(one.route),
+            one.key,
         ),
-    )  # fmt: skip
+    )
 
 
 def has_precedence(claims: Iterable[RouteClaim], rivals: Iterable[RouteClaim]) -> bool:
@@ -519,9 +523,8 @@ def find_workload(
         return None
     applications = {base_name(one.service) for one in backends} | _read_applications(labels)
     matching = [
-        one for one in workloads.values()
-        if labels.items() <= one.labels.items() and _application(one) in applications
-    ]  # fmt: skip
+        one for one in workloads.values() if labels.items() <= one.labels.items() and _application(one) in applications
+    ]
     return matching[0] if len(matching) == 1 else None
 
 

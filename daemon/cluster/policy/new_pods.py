@@ -64,7 +64,13 @@ def find_new_pods(
     if record is None or wanted <= 0:
         return None
     are_ready = (canary.ready_pod_count or 0) >= wanted
-    return NewPods(record, canary.ref.namespace, {revision_label: canary.revision}, are_ready, canary.creation_failure)
+    return NewPods(
+        record,
+        canary.ref.namespace,
+        selector={revision_label: canary.revision},
+        are_ready=are_ready,
+        creation_failure=canary.creation_failure,
+    )
 
 
 def _is_due(canary: Canary, workload: Workload, records: Sequence[CanaryRevision]) -> bool:

@@ -86,7 +86,7 @@ def find_replica_canaries(
     stable = {(one.namespace, application_key(one)): one for one in running if one.can_serve and not is_canary(one)}
     pairs = ((one, stable.get((one.namespace, application_key(one)))) for one in filter(is_canary, running))
     return sorted(
-        ReplicaCanary(one.namespace, one.name, other.name, one.uid, find_route(one, other))
+        ReplicaCanary(one.namespace, one.name, stable=other.name, uid=one.uid, route=find_route(one, other))
         for one, other in pairs
         if other is not None
     )
@@ -180,7 +180,7 @@ def build_resting(names: Sequence[CanaryRef], stable: Workload, backend: Backend
     """A service of which only stable is left. It has the revision of its ``last`` release."""
     canary = read_recorded_backend(last, CANARY_ANNOTATION)
     return dataclasses.replace(
-        build_canary(names, stable, stable, backend.service, None),
+        build_canary(names, workload=stable, stable=stable, service=backend.service, known=None),
         phase=CanaryPhase.AT_ZERO,
         is_removed=True,
         revision=last.revision,

@@ -161,7 +161,7 @@ def has_taken_over(canary: Canary, workload: Workload, stable: Workload, record:
 
 def is_finishing(
     canary: Canary, workload: Workload | None, stable: Workload | None, record: CanaryRevision | None
-) -> bool:  # fmt: skip
+) -> bool:
     """Whether the release ends, so that the stage driver must not raise the weight again.
 
     ``helm upgrade`` writes the new image and also the weight of the chart, which is less than 100%.

@@ -99,7 +99,14 @@ def _to_totals(parts: defaultdict[str, float]) -> Totals:
     timeable = parts["completed"] - parts["untimed"]
     # Without the histogram, which an operator can turn off, nothing tells whether an answer has ended.
     timed = parts.get("time_count", timeable)
-    return Totals(begun, parts["completed"], parts["active"], timeable, timed, parts["succeeded"])
+    return Totals(
+        begun,
+        answered=parts["completed"],
+        active=parts["active"],
+        timeable=timeable,
+        timed=timed,
+        succeeded=parts["succeeded"],
+    )
 
 
 class _Growth(NamedTuple):
@@ -128,7 +135,14 @@ class _Cluster(NamedTuple):
         """Keeps the counts, and forgets what has been lost since the last read."""
         given_up = _Growth(math.inf, self.given_up.grown)
         incomplete = _Growth(math.inf, self.incomplete.grown)
-        return _Cluster(totals, given_up, incomplete, self.reported, self.share, totals.succeeded)
+        return _Cluster(
+            last=totals,
+            given_up=given_up,
+            incomplete=incomplete,
+            reported=self.reported,
+            share=self.share,
+            succeeded_at_flush=totals.succeeded,
+        )
 
     def add(self, totals: Totals, *, is_flushed: bool) -> _Cluster:
         unanswered = totals.begun - totals.answered
@@ -143,7 +157,14 @@ class _Cluster(NamedTuple):
             share = min(1.0, (incomplete.grown - self.reported) / max(1.0, totals.succeeded - succeeded_at_flush))
             succeeded_at_flush = totals.succeeded
         reported = min(incomplete.grown, self.reported + share * (totals.succeeded - self.last.succeeded))
-        return _Cluster(totals, given_up, incomplete, reported, share, succeeded_at_flush)
+        return _Cluster(
+            last=totals,
+            given_up=given_up,
+            incomplete=incomplete,
+            reported=reported,
+            share=share,
+            succeeded_at_flush=succeeded_at_flush,
+        )
 
 
 class LostRequests:
@@ -169,7 +190,8 @@ class LostRequests:
         }
         # Envoy updates all histograms together. That of a canary does not change if none of its answers ends.
         is_flushed = not has_paused and any(totals[name].timed > cluster.last.timed for name, cluster in known.items())
-        self._clusters, self._has_flushed = {}, not has_paused and (self._has_flushed or is_flushed)
+        self._clusters = {}
+        self._has_flushed = not has_paused and (self._has_flushed or is_flushed)
         for name, current in totals.items():
             cluster = known.get(name, _Cluster())
             # The losses of stable count only from the first update. Those of a new canary must not count earlier.

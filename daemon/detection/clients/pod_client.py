@@ -11,7 +11,7 @@ import ipaddress
 import itertools
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import yarl
 
@@ -180,6 +180,49 @@ def _read_gateway(document: Mapping[str, Any], gateway: GatewayPods) -> Measured
     return MeasuredPod(f"{gateway.namespace}/{name}", (url,), gateway.namespace, serves=gateway.serves) if url else None
 
 
+class _Pages(NamedTuple):
+    """The URLs at which a pod serves its metrics. ``guesses`` are tried if nothing names the application's page."""
+
+    sidecar: str = ""
+    linkerd_port: int = 0
+    application: str = ""
+    guesses: tuple[str, ...] = ()
+
+
+def _find_sidecar_page(address: _Address, containers: Sequence[Mapping[str, Any]]) -> _Pages:
+    names = [container.get("name") for container in containers]
+    if _SIDECAR in names:
+        return _Pages(sidecar=_url(address, _SIDECAR_PORT, _SIDECAR_PATH, _SIDECAR_FILTER))
+    if _LINKERD in names:
+        port = _find_linkerd_port(containers[names.index(_LINKERD)])
+        return _Pages(sidecar=_url(address, port, "/metrics"), linkerd_port=port)
+    return _Pages()
+
+
+def _add_application_page(
+    pages: _Pages,
+    address: _Address,
+    containers: Sequence[Mapping[str, Any]],
+    annotations: Mapping[str, Any],
+    *,
+    path: str,
+    scraped_ports: Sequence[int],
+) -> _Pages:
+    """Follows the ``prometheus.io`` annotations. Without them and without a sidecar, it guesses the page."""
+    if annotations.get(_SCRAPE) == "false":
+        return pages
+
+    annotated_port = str(annotations.get(_PORT) or "")
+    if is_digits(annotated_port):
+        return pages._replace(application=_url(address, int(annotated_port), str(annotations.get(_PATH) or path)))
+    if pages.sidecar:
+        return pages
+
+    paths = (str(annotations[_PATH]),) if annotations.get(_PATH) else (path, *_FRAMEWORK_PATHS)
+    urls = (_url(address, port, tried) for port in _guess_ports(containers, scraped_ports) for tried in paths)
+    return pages._replace(guesses=tuple(filter(None, urls)))
+
+
 @object_parser("Pod")
 def read_pod(
     document: Mapping[str, Any],
@@ -199,49 +242,46 @@ def read_pod(
     address = _find_address(document)
     if address is None or spec.get("hostNetwork"):
         return None
-    endpoints = []
-    sidecar = ""
-    guesses = []
-    linkerd_port = 0
+
     containers = [*(spec.get("containers") or ()), *(spec.get("initContainers") or ())][:_MAX_CONTAINERS]
     if port:
-        endpoints.append(_url(address, port, path))
+        pages = _Pages(application=_url(address, port, path))
     else:
-        names = [container.get("name") for container in containers]
-        if _SIDECAR in names:
-            sidecar = _url(address, _SIDECAR_PORT, _SIDECAR_PATH, _SIDECAR_FILTER)
-        elif _LINKERD in names:
-            linkerd_port = _find_linkerd_port(containers[names.index(_LINKERD)])
-            sidecar = _url(address, linkerd_port, "/metrics")
-        endpoints.append(sidecar)
+        scraped_ports = (scraped or {}).get(str(metadata.get("name")), ())
+        pages = _find_sidecar_page(address, containers)
         annotations = metadata.get("annotations") or {}
-        annotated = str(annotations.get(_PORT) or "")
-        if is_digits(annotated) and annotations.get(_SCRAPE) != "false":
-            endpoints.append(_url(address, int(annotated), str(annotations.get(_PATH) or path)))
-        elif not sidecar and annotations.get(_SCRAPE) != "false":
-            tried = (str(annotations[_PATH]),) if annotations.get(_PATH) else (path, *_FRAMEWORK_PATHS)
-            numbers = _guess_ports(containers, (scraped or {}).get(str(metadata.get("name")), ()))
-            guesses = [_url(address, number, one) for number in numbers for one in tried]
+        pages = _add_application_page(pages, address, containers, annotations, path=path, scraped_ports=scraped_ports)
+
     states = _lasting_containers(spec, status)
     conditions = status.get("conditions") or ()
     down = sum(map(_is_down, states))
     paths, periods = _read_probes(containers)
     last_exit, last_exit_at, last_exit_code = _find_last_exit(states)
     return MeasuredPod(
-        name, tuple(filter(None, endpoints)), namespace, node=str(spec.get("nodeName") or ""),
+        name,
+        tuple(filter(None, (pages.sidecar, pages.application))),
+        namespace,
+        node=str(spec.get("nodeName") or ""),
         is_ready=all(one.get("status") == "True" for one in conditions if one.get("type") == "Ready"),
-        crashes=sum(int(one.get("restartCount") or 0) for one in states) + down, is_down=bool(down),
-        probe_paths=paths, probe_periods=periods, has_sidecar=bool(sidecar), guesses=tuple(filter(None, guesses)),
-        is_node_lost=_is_node_lost(conditions), last_exit=last_exit, last_exit_at=last_exit_at,
+        crashes=sum(int(one.get("restartCount") or 0) for one in states) + down,
+        is_down=bool(down),
+        probe_paths=paths,
+        probe_periods=periods,
+        has_sidecar=bool(pages.sidecar),
+        guesses=pages.guesses,
+        is_node_lost=_is_node_lost(conditions),
+        last_exit=last_exit,
+        last_exit_at=last_exit_at,
         has_lapsed=_has_lapsed(conditions, states),
-        mesh_workload=sidecar and (_read_sidecar_variable(containers, "ISTIO_META_WORKLOAD_NAME") or name),
+        mesh_workload=pages.sidecar and (_read_sidecar_variable(containers, "ISTIO_META_WORKLOAD_NAME") or name),
         started_at=_find_start(metadata, status),
         last_exit_code=last_exit_code,
-        linkerd_port=linkerd_port, restart_sizes=_read_restart_sizes(containers),
+        linkerd_port=pages.linkerd_port,
+        restart_sizes=_read_restart_sizes(containers),
         readiness=_read_readiness(address, containers),
         address=str(address),
         ports=tuple(_list_ports(containers)),
-    )  # fmt: skip
+    )
 
 
 def _find_start(metadata: Mapping[str, Any], status: Mapping[str, Any]) -> datetime.datetime | None:

@@ -159,9 +159,11 @@ class PodPage:
         if name.startswith(families.IN_PROGRESS):
             self._in_progress = sum(filter(None, map(_read_gauge, lines)), self._in_progress or 0.0)
             self._awaited += tuple(
-                one for gauge, names in families.AWAITED.items() for one in names
+                one
+                for gauge, names in families.AWAITED.items()
+                for one in names
                 if name.startswith(gauge) and one not in self._awaited
-            )  # fmt: skip
+            )
         elif name.startswith(families.OPEN_FILES) and lines:
             self._open_files = _read_gauge(lines[-1]) or math.inf
         elif name == families.GRPC_WITHOUT_STATUS:
@@ -213,10 +215,14 @@ class PodPage:
             return parts[0] if parts else self._read_before_first_request()
         total = add_up(parts)
         return dataclasses.replace(
-            total, source=SOURCE_SEPARATOR.join(one.source for one in parts), is_from_application=True,
-            includes_probes=parts[0].includes_probes, in_progress=parts[0].in_progress,
-            endpoints=limit_endpoints(total.endpoints), has_only_classes=parts[0].has_only_classes,
-        )  # fmt: skip
+            total,
+            source=SOURCE_SEPARATOR.join(one.source for one in parts),
+            is_from_application=True,
+            includes_probes=parts[0].includes_probes,
+            in_progress=parts[0].in_progress,
+            endpoints=limit_endpoints(total.endpoints),
+            has_only_classes=parts[0].has_only_classes,
+        )
 
     def _read_before_first_request(self) -> RequestCounters | None:
         """If all requests hang, some exporters have only their gauge."""
@@ -274,17 +280,26 @@ class PodPage:
         gauge = self._in_progress if family in families.HTTP_FAMILIES or family is families.ISTIO else None
         has_paths = any(meaning.has_path for meaning, _ in series) and not self._has_shared_path
         return RequestCounters(
-            sum(counts.values()), counts[Outcome.FAILED], tuple(sorted(buckets.items())), family.counter,
-            counts[Outcome.REJECTED], duration, is_application, is_application and not has_paths,
-            math.inf if gauge is None else gauge, other_rejected, self._open_files,
-            sum(value for meaning, value in of_users if meaning.is_abandoned), _count_endpoints(of_users, durations),
+            requests=sum(counts.values()),
+            failed=counts[Outcome.FAILED],
+            buckets=tuple(sorted(buckets.items())),
+            source=family.counter,
+            rejected=counts[Outcome.REJECTED],
+            duration=duration,
+            is_from_application=is_application,
+            includes_probes=is_application and not has_paths,
+            in_progress=math.inf if gauge is None else gauge,
+            other_rejected=other_rejected,
+            open_files=self._open_files,
+            abandoned=sum(value for meaning, value in of_users if meaning.is_abandoned),
+            endpoints=_count_endpoints(of_users, durations),
             statuses=_count_statuses(of_users),
             unclear=sum(value for meaning, value in of_users if meaning.is_unclear),
             bypassed=sum(value for meaning, value in of_users if meaning.is_bypassed),
             unanswered=self._count_unanswered(family) if family is families.LINKERD else 0.0,
             has_only_classes=any(meaning.has_only_class for meaning, _ in of_users),
             hides_exceptions=self._is_prometheus_net and family in families.HTTP_FAMILIES,
-        )  # fmt: skip
+        )
 
     def _count_buckets(self, family: Family) -> dict[float, float]:
         """By limit in seconds."""
@@ -323,16 +338,16 @@ class PodPage:
             labels.pop("route_name", None)
         return _Meaning(
             outcome,
-            families.is_monitoring(labels, self._paths),
-            "grpc_service" in labels or any("/" in path for path in families.find_paths(labels)),
-            families.is_grpc_call(family, labels),
-            is_refusal,
-            outcome is Outcome.REJECTED and families.is_abandoned(labels, family.status),
-            name_endpoint(labels, self._probed),
-            name_status(labels, family.status, outcome, is_grpc=families.has_grpc_codes(family, labels)),
-            families.is_unclear(labels),
-            families.bypasses_routes(labels),
-            families.has_only_class(labels, family.status),
+            is_monitoring=families.is_monitoring(labels, self._paths),
+            has_path="grpc_service" in labels or any("/" in path for path in families.find_paths(labels)),
+            is_grpc_call=families.is_grpc_call(family, labels),
+            is_refusal=is_refusal,
+            is_abandoned=outcome is Outcome.REJECTED and families.is_abandoned(labels, family.status),
+            endpoint=name_endpoint(labels, self._probed),
+            status=name_status(labels, family.status, outcome, is_grpc=families.has_grpc_codes(family, labels)),
+            is_unclear=families.is_unclear(labels),
+            is_bypassed=families.bypasses_routes(labels),
+            has_only_class=families.has_only_class(labels, family.status),
         )
 
 
@@ -352,7 +367,13 @@ def _count_endpoints(series: _Series, durations: _Series) -> tuple[EndpointCount
     for name, own in by_name.items():
         failed = sum(value for meaning, value in own if meaning.outcome is Outcome.FAILED)
         found.append(
-            EndpointCounters(name, sum(value for _, value in own), failed, _count_statuses(own), seconds[name])
+            EndpointCounters(
+                name,
+                requests=sum(value for _, value in own),
+                failed=failed,
+                statuses=_count_statuses(own),
+                duration=seconds[name],
+            )
         )
     return limit_endpoints(found)
 
@@ -410,7 +431,8 @@ def _read_labels(text: str, position: int = 0) -> tuple[dict[str, str], int]:
     """The labels from this position on, and the position after them."""
     labels = {}
     while (label := _LABEL.match(text, position)) is not None:
-        labels[label[1]], position = label[2], label.end()
+        labels[label[1]] = label[2]
+        position = label.end()
     return labels, position
 
 

@@ -118,12 +118,14 @@ class AlertSignal:
         targets = await _read_if_shown(api, "alertmanagers")
         external = read_mapping(read_mapping(config, "global"), "external_labels")
         return _delivery.Delivery(
-            bool(read_list(targets, "activeAlertmanagers")) if targets else None,
-            {name: str(value) for name, value in external.items()} if config else self.polling.required_labels,
-            await self.read_routing() if self.read_routing is not None else None,
-            self.polling,
-            self.policy,
-            self.has_watchdog(),
+            sends_alerts=bool(read_list(targets, "activeAlertmanagers")) if targets else None,
+            external_labels={name: str(value) for name, value in external.items()}
+            if config
+            else self.polling.required_labels,
+            routing=await self.read_routing() if self.read_routing is not None else None,
+            polling=self.polling,
+            policy=self.policy,
+            has_watchdog=self.has_watchdog(),
         )
 
 

@@ -66,7 +66,7 @@ def decide(before: CanaryVerdict, sources: Sources, limits: DetectionLimits, mom
         before = dataclasses.replace(before, different_seconds=spent)
     verdict = None
     if moment.acts and limits.strike_duration and (by_pods is None or by_pods.state is not VerdictState.FAILING):
-        verdict = _strike(before, signs, sources, limits, moment)
+        verdict = _strike(before, signs, sources=sources, limits=limits, moment=moment)
     verdict = verdict or _bound_holds(before, by_pods, signs, sources, limits=limits, moment=moment)
     return dataclasses.replace(verdict, has_no_ready_pod=is_empty)
 
@@ -86,7 +86,7 @@ def _strike(
             moment.can_cut and not any(_has_outlasted_strike(one, limits) for one in clear)
         )
         new = clear[0] if clear and has_second_chance else None
-    elif final := _find_final_harm(valid, clear, sources, limits, moment):
+    elif final := _find_final_harm(strikes=valid, clear=clear, sources=sources, limits=limits, moment=moment):
         evidence = f"{final.text}; its first strike was at {valid[0].at:%H:%M:%SZ}"
         return dataclasses.replace(
             kept, state=VerdictState.FAILING, evidence=evidence, is_latency=final.is_latency, rule=final.rule

@@ -299,12 +299,12 @@ def has_switched(before: ReleaseMemory, after: ReleaseMemory) -> bool:
 def add(state: ReleaseState, sample: Sample, limits: DetectionLimits, at: datetime.datetime) -> ReleaseState:
     if (interval := sample.interval) is not None:
         requests = add_interval(
-            state.requests,
-            interval.canary,
-            interval.stable,
-            interval.seconds,
-            limits,
-            interval.gateway,
+            before=state.requests,
+            canary=interval.canary,
+            stable=interval.stable,
+            seconds=interval.seconds,
+            limits=limits,
+            gateway=interval.gateway,
             split=interval.split,
             pod_seconds=interval.pod_seconds,
         )
@@ -455,23 +455,18 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
     is_peak = memory.outage is not None and memory.outage.is_peak
     strikes = situation.acts and (state.verdict.is_struck or not is_peak)
     moment = probation.Moment(
-        situation.at, now, seconds, memory.weight, strikes, situation.can_cut, situation.keeps_weight
+        situation.at,
+        now,
+        seconds=seconds,
+        weight=memory.weight,
+        acts=strikes,
+        can_cut=situation.can_cut,
+        keeps_weight=situation.keeps_weight,
     )
     verdict = probation.decide(state.verdict, sources, limits, moment)
-    if carried.awaits_evidence and verdict.state in {VerdictState.HEALTHY, VerdictState.UNKNOWN}:
-        verdict = dataclasses.replace(verdict, state=VerdictState.UNKNOWN, awaits_evidence=True)
-    if verdict.awaits_evidence and any(stored.is_broken for stored in memory.baselines):
-        # Users fail for as long as a fix waits, and among so many errors it often has a few more by chance.
-        verdict = dataclasses.replace(verdict, awaits_evidence=False)
-    if memory.has_traffic and not memory.has_answered:
-        has_other_cause = memory.is_fix or (memory.outage is not None and not memory.outage.symptom.is_undivided)
-        verdict = state.no_answer.apply(verdict, may_fail=situation.can_stable_serve and not has_other_cause)
-    if refusals:
-        verdict = dataclasses.replace(
-            verdict, state=VerdictState.FAILING, evidence=refusals[0].text, is_lasting=False, rule=refusals[0].rule
-        )
-    if not situation.acts:
-        verdict = dataclasses.replace(verdict, is_lasting=False)
+    verdict = _settle_wait_for_evidence(verdict, carried, memory)
+    verdict = _add_findings_of_service(verdict, state, situation, refusals)
+
     memory = dataclasses.replace(
         memory,
         sums=_sum_up(requests),
@@ -486,6 +481,33 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
     verdict = situation.silences.apply(stuck.prolong(verdict, state.verdict, pods, now))
     lost_share = max(lost_answers.find_lost_share(state.shortfall, memory), situation.silences.stuck_share)
     return dataclasses.replace(state, verdict=verdict, pods=pods, lost_share=lost_share)
+
+
+def _settle_wait_for_evidence(verdict: CanaryVerdict, carried: _Carried, memory: ReleaseMemory) -> CanaryVerdict:
+    """A new leader continues the wait of the previous one for more requests. A fix never waits for them."""
+    if carried.awaits_evidence and verdict.state in {VerdictState.HEALTHY, VerdictState.UNKNOWN}:
+        verdict = dataclasses.replace(verdict, state=VerdictState.UNKNOWN, awaits_evidence=True)
+    if verdict.awaits_evidence and any(stored.is_broken for stored in memory.baselines):
+        # Users fail for as long as a fix waits, and among so many errors it often has a few more by chance.
+        verdict = dataclasses.replace(verdict, awaits_evidence=False)
+    return verdict
+
+
+def _add_findings_of_service(
+    verdict: CanaryVerdict, state: ReleaseState, situation: Situation, refusals: Sequence[Sign]
+) -> CanaryVerdict:
+    """Adds what no comparison of the versions shows: a canary that has never answered, and refusals at 100%."""
+    memory = state.memory
+    if memory.has_traffic and not memory.has_answered:
+        has_other_cause = memory.is_fix or (memory.outage is not None and not memory.outage.symptom.is_undivided)
+        verdict = state.no_answer.apply(verdict, may_fail=situation.can_stable_serve and not has_other_cause)
+    if refusals:
+        verdict = dataclasses.replace(
+            verdict, state=VerdictState.FAILING, evidence=refusals[0].text, is_lasting=False, rule=refusals[0].rule
+        )
+    if not situation.acts:
+        verdict = dataclasses.replace(verdict, is_lasting=False)
+    return verdict
 
 
 def _observe_pods(state: ReleaseState, situation: Situation, *, has_traffic: bool) -> PodHistory:
@@ -534,7 +556,11 @@ def _may_be_slower(memory: ReleaseMemory, situation: Situation) -> bool:
 def _sum_up(requests: Comparison) -> Sums:
     total = requests.total
     return Sums(
-        total.canary, total.canary_failed, total.stable, total.stable_failed, round(max(requests.clear_requests))
+        total.canary,
+        total.canary_failed,
+        stable=total.stable,
+        stable_failed=total.stable_failed,
+        canary_clear=round(max(requests.clear_requests)),
     )
 
 

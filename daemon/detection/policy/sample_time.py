@@ -180,7 +180,7 @@ class Freshness(NamedTuple):
         waited = self.waited + (now - self.at if self.is_behind else 0.0)
         if step != self.step and not is_behind:
             waited = 0.0
-        return Freshness(step, sampled_weight, is_behind, waited, now, deadline)
+        return Freshness(step, sampled_weight, is_behind=is_behind, waited=waited, at=now, deadline=deadline)
 
     def apply(self, verdict: CanaryVerdict, *, acts: bool) -> CanaryVerdict:
         """Evidence of harm stands, however old it is. A fix never waits (invariant 15)."""

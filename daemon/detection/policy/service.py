@@ -31,4 +31,11 @@ class Reading(NamedTuple):
         canary = None if self.canary is None or later.canary is None else add_up((self.canary, later.canary))
         stable = add_up((self.whole, later.whole) if canary is None else (self.stable, later.stable))
         lifetime = later.lifetime or self.lifetime
-        return Reading(self.source, self.seconds + later.seconds, stable, canary, lifetime, later.coverage)
+        return Reading(
+            self.source,
+            self.seconds + later.seconds,
+            stable=stable,
+            canary=canary,
+            lifetime=lifetime,
+            coverage=later.coverage,
+        )

@@ -310,7 +310,8 @@ class GatewayIntervals:
             self._canary_rules = rules
             self._before = {}
             self._before_at = {}
-        self._measured, by_pod = self._gateways.counters, self._gateways.counters_for(canary)
+        self._measured = self._gateways.counters
+        by_pod = self._gateways.counters_for(canary)
         read_at = {pod: self._gateways.read_at.get(pod, now) for pod in by_pod}
         self._latest_at = {pod: at for pod, at in read_at.items() if at >= self.not_before}
         self._latest = {pod: [_add(by_pod[pod], names) for names in keys] for pod in self._latest_at}
@@ -341,7 +342,9 @@ class GatewayIntervals:
 
     def begin(self) -> None:
         """Begins the next interval with the last measurement. Without this, the interval goes on."""
-        self._before, self._before_at, self._podless = self._latest, self._latest_at, self._new_podless
+        self._before = self._latest
+        self._before_at = self._latest_at
+        self._podless = self._new_podless
 
     def _measure_one(self, pod: str) -> _Sent:
         new = self._latest[pod]

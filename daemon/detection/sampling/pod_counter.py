@@ -179,9 +179,11 @@ class PodCounter:
         if new.includes_probes and pod.probe_periods:
             removed += self._count_probes(pod.probe_periods, seconds, succeeded - removed, new.failed)
         return dataclasses.replace(
-            new, requests=new.requests - removed, failed=new.failed - max(0.0, removed - succeeded),
+            new,
+            requests=new.requests - removed,
+            failed=new.failed - max(0.0, removed - succeeded),
             buckets=tuple((limit, max(0.0, count - removed)) for limit, count in new.buckets),
-        )  # fmt: skip
+        )
 
     def _count_probes(self, periods: tuple[float, ...], seconds: float, succeeded: float, failed: float) -> float:
         """Each probe can come up to one period earlier or later than its average rate says. A success is taken for a

@@ -98,7 +98,13 @@ class Prober:
         if order is None:
             self._trial = None
         elif trial is None or (trial.occasion, trial.name) != (order.occasion, name_probes(order.probes)):
-            self._trial = Trial(order.occasion, name_probes(order.probes), _now(), order.limits, order.is_after_strike)
+            self._trial = Trial(
+                order.occasion,
+                name=name_probes(order.probes),
+                created_at=_now(),
+                limits=order.limits,
+                is_after_strike=order.is_after_strike,
+            )
         if self._trial is not trial or not self.is_trying:
             self._canary.end_probes()
             self._stable.end_probes()

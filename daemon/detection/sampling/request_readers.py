@@ -324,11 +324,11 @@ class PodReader:
         pod_seconds = read.at - self._pods_began if read is not None and all(pods) else None
         seconds = pod_seconds if gateway is None and pod_seconds else now - self._began
         found = Measurement(
-            tuple(pods[0]),
-            self._mark_bypassed(canary, pods[1]),
-            seconds,
-            gateway,
-            pod_seconds,
+            canary=tuple(pods[0]),
+            stable=self._mark_bypassed(canary, pods[1]),
+            seconds=seconds,
+            gateway=gateway,
+            pod_seconds=pod_seconds,
             pods_began_at=self._pods_began if all(pods) else math.inf,
             gateways_began_at=self._gateways.began_at if self._gateways and gateway else math.inf,
         )
@@ -536,5 +536,7 @@ def _comparable(canary: list[PodInterval], stable: list[PodInterval]) -> tuple[l
     offered = _sources(pod.counters for pod in canary)
     common = Counter(name for pod in stable for name in sorted(_sources([pod.counters]) & offered))
     source = common.most_common(1)[0][0] if common else None
-    return ([pod for pod in canary if source in _sources([pod.counters])],
-            [pod for pod in stable if source in _sources([pod.counters])])  # fmt: skip
+    return (
+        [pod for pod in canary if source in _sources([pod.counters])],
+        [pod for pod in stable if source in _sources([pod.counters])],
+    )

@@ -60,7 +60,7 @@ def find_subsets(canary: Canary, workloads: Sequence[Workload | None], routes: I
     services = frozenset(one.key for one in known)
     used = used_backends(route.rules[index] for route in routes for index in route.find_rules(services))
     has_others = any(one.subset and one.key in services and one not in known for one in used)
-    return Subsets(services, new, old, revision, has_others)
+    return Subsets(services, canary=new, stable=old, revision=revision, has_others=has_others)
 
 
 def find_podless(sent: Sequence[RequestCounters], earlier: int | None) -> int | None:

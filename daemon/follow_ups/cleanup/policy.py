@@ -37,10 +37,12 @@ def plan_cleanup(state: CleanupInput) -> CleanupStep:
         return _plan_release(state, cleanup)
     if cleanup.deadline_override is not None and cleanup.has_shortened_deadline:
         step = plan_deadline(
-            canary, cleanup.deadline_override, state.now,
+            canary,
+            cleanup.deadline_override,
+            state.now,
             finished=record.is_finished or state.has_unnoticed_template,
             patience=state.options.shorten_progress_deadline_after,
-        )  # fmt: skip
+        )
         return _convert_deadline_step(state, cleanup, step)
     planned = controller_of(canary).plan_cleanup(state, cleanup, canary)
     if not state.can_stable_serve and isinstance(planned, ScaleCanaryToZero | PauseAutoscalers):

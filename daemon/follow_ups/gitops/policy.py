@@ -31,9 +31,10 @@ def holder_name(record: Rollback) -> str:
 def find_deleted_holders(suspension: Suspension, canary: CanaryRef, records: tuple[Rollback, ...]) -> tuple[str, ...]:
     """Holders of this canary whose records were deleted. To delete a record ends its rollback."""
     known = {
-        holder_name(record) for record in records
+        holder_name(record)
+        for record in records
         if any(one.saved_values is not None for one in record.follow_ups if one.kind in GITOPS)
-    }  # fmt: skip
+    }
     prefix = f"{canary.namespace}/{canary.name}/"
     return tuple(holder for holder in suspension.holders if holder.startswith(prefix) and holder not in known)
 
@@ -192,7 +193,7 @@ def build_follow_up(record: Rollback, drift: WeightDrift, *, suspends: bool, now
         can_suspend = suspends and bool(drift.owner.name) and not record.is_drill
         state = FollowUpState.PENDING if can_suspend else FollowUpState.MANUAL_ACTION
         detail = f"{drift.owner} ({drift.manager}) raised {drift.route}; to prevent this, {drift.advice}"
-        return FollowUp(drift.owner.kind, drift.owner.path, state, _truncate_detail(detail), now)
+        return FollowUp(drift.owner.kind, name=drift.owner.path, state=state, detail=_truncate_detail(detail), at=now)
     extended = f"{present.detail}; also {drift.advice}"
     if str(drift.route) in present.detail or len(extended) > _MAX_DETAIL_LENGTH:
         return None

@@ -250,7 +250,9 @@ class GitOpsTask(Task):
             await self._update(record, entry, lambda one: policy.after_attempt(one, "not resumed yet", problem))
             raise errors.Unavailable(f"{owner} is not resumed yet: {problem}") from error
         now = self._clock.now()
-        await self._update(record, entry, lambda one: policy.after_resumption(one, owner, found, step, now))
+        await self._update(
+            record, entry, lambda one: policy.after_resumption(before=one, owner=owner, state=found, step=step, now=now)
+        )
 
     async def _execute_resumption(
         self,

@@ -91,7 +91,9 @@ class HelmClient:
     async def create_revision(
         self, release: HelmRelease, revision: NextHelmRevision, backends: CanaryBackends | None, at: datetime.datetime
     ) -> tuple[str, ...]:
-        secret, changed_routes = await asyncio.to_thread(self._build_secret, release, revision, backends, at)
+        secret, changed_routes = await asyncio.to_thread(
+            self._build_secret, release, revision=revision, backends=backends, at=at
+        )
         with _explain_missing_role(release.namespace):
             await self._client.create(_ACTOR, SECRETS, release.namespace, secret)
         return changed_routes
@@ -103,7 +105,7 @@ class HelmClient:
             if read_status(secret) != "deployed":
                 return
             patch = await asyncio.to_thread(_build_superseded_patch, secret, at)
-            await self._client.merge(_ACTOR, SECRETS, release.namespace, name, patch)
+            await self._client.merge(actor=_ACTOR, resource=SECRETS, namespace=release.namespace, name=name, body=patch)
 
     def _build_secret(
         self, release: HelmRelease, revision: NextHelmRevision, backends: CanaryBackends | None, at: datetime.datetime
@@ -123,9 +125,13 @@ class HelmClient:
         for field in _OPERATION_FIELDS:
             info.pop(field, None)
         body = {
-            **base.body, "name": release.name, "version": revision.number, "info": info, "config": revision.values,
+            **base.body,
+            "name": release.name,
+            "version": revision.number,
+            "info": info,
+            "config": revision.values,
             "manifest": manifest,
-        }  # fmt: skip
+        }
         secret = {
             "apiVersion": SECRETS.api_version,
             "kind": SECRETS.kind,

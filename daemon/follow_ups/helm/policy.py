@@ -59,7 +59,7 @@ def choose_action(
 
 def start_follow_up(record: Rollback, kind: FollowUpKind, name: str, now: datetime.datetime) -> FollowUp:
     """The entry of the record. It stores the start time, so that a restart does not extend the time limit."""
-    return record.follow_up(kind, name) or FollowUp(kind, name, FollowUpState.PENDING, "started", now)
+    return record.follow_up(kind, name) or FollowUp(kind, name, state=FollowUpState.PENDING, detail="started", at=now)
 
 
 def end_follow_up(before: FollowUp, state: FollowUpState, detail: str, now: datetime.datetime) -> FollowUp:

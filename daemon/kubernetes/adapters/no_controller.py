@@ -41,7 +41,9 @@ class NoControllerAdapter:
             raise errors.Rejected(f"{canary.ref} has no route with a weight, so Pullback can only roll it back")
         resource = self.find_resource(canary)
         ref = canary.object_ref
-        return await self._client.merge(self._actor, resource, ref.namespace, ref.name, {"metadata": metadata})
+        return await self._client.merge(
+            self._actor, resource, namespace=ref.namespace, name=ref.name, body={"metadata": metadata}
+        )
 
     async def restrain(self, canary: Canary, _enforcement: Enforcement) -> Json:
         raise errors.Rejected(f"{canary.ref} has no controller that could pause")

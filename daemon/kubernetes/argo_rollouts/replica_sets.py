@@ -26,4 +26,6 @@ class KubernetesReplicaSets:
     async def scale(self, canary: Canary, pods: Workload, replicas: int) -> None:
         body = {"metadata": {"resourceVersion": pods.resource_version}, "spec": {"replicas": replicas}}
         actor = Actor(canary.ref.namespace)
-        await self._client.merge(actor, REPLICA_SETS, pods.namespace, pods.name, body, subresource="scale")
+        await self._client.merge(
+            actor, resource=REPLICA_SETS, namespace=pods.namespace, name=pods.name, body=body, subresource="scale"
+        )

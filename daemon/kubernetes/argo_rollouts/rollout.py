@@ -76,30 +76,49 @@ class ControlFields(marks.LoanFields):
 @object_parser("Rollout")
 def parse_rollout(document: Json) -> Rollout | None:
     """None if it has neither routes nor pods: no ``canary`` strategy, and no ``blueGreen`` with a pod template."""
-    metadata = document["metadata"]
     spec = mapping(document.get("spec"))
-    status = mapping(document.get("status"))
     strategies = mapping(spec.get("strategy"))
     reference = mapping(spec.get("workloadRef"))
-    strategy = mapping(strategies.get("canary"))
     blue_green = mapping(strategies.get("blueGreen"))
     is_canary = strategies.get("canary") is not None
     if not is_canary and not (blue_green and (reference or spec.get("template"))):
         return None
-    name = metadata["name"]
-    revision = text(status.get("currentPodHash"))
-    stable = text(status.get("stableRS"))
-    deployment = text(reference.get("name")) if reference.get("kind", DEPLOYMENT) == DEPLOYMENT else ""
-    changed_at = _read_completion_change(document, is_completed=revision == stable)
-    # The first pod template is stable without a release, so it has no promotion, no bake and nothing to revert to.
-    is_first = revision == stable != "" and mapping(metadata.get("annotations")).get(REVISION_NUMBER) == "1"
+
     control = read_control_fields(document)
+    strategy = mapping(strategies.get("canary"))
     if loans.STABLE_SERVICE in control["borrowed"]:
         # The routes, the name and the protection of a service follow from what its team has written.
         strategy = {**strategy, "stableService": None}
+
+    deployment = text(reference.get("name")) if reference.get("kind", DEPLOYMENT) == DEPLOYMENT else ""
+    return Rollout(
+        _read_canary(document, strategy, control, deployment=deployment, is_canary=is_canary),
+        strategy=strategy if is_canary else None,
+        status=mapping(document.get("status")),
+        replicas=read_count(spec.get("replicas", 1)),
+        has_deployment=bool(deployment),
+        rollback_window=read_count(mapping(spec.get("rollbackWindow")).get("revisions")),
+        preview_service=text(blue_green.get("previewService")),
+    )
+
+
+def _read_canary(document: Json, strategy: Json, control: Json, *, deployment: str, is_canary: bool) -> Canary:
+    """Translates a Rollout into Pullback's terms. ``strategy`` is its ``canary`` strategy, as its team wrote it."""
+    metadata = document["metadata"]
+    spec = mapping(document.get("spec"))
+    status = mapping(document.get("status"))
+    blue_green = mapping(mapping(spec.get("strategy")).get("blueGreen"))
+
+    name = metadata["name"]
+    revision = text(status.get("currentPodHash"))
+    stable = text(status.get("stableRS"))
+    changed_at = _read_completion_change(document, is_completed=revision == stable)
+    # The first pod template is stable without a release, so it has no promotion, no bake and nothing to revert to.
+    is_first = revision == stable != "" and mapping(metadata.get("annotations")).get(REVISION_NUMBER) == "1"
     progress = argo_steps.read_progress(document, has_own_pause=loans.PAUSE in control["borrowed"])
     has_checks = progress.has_checks or any(map(blue_green.get, ("prePromotionAnalysis", "postPromotionAnalysis")))
-    canary = Canary(
+
+    return Canary(
         ref=CanaryRef(metadata.get("namespace", ""), name),
         uid=str(metadata.get("uid", "")),
         phase=_read_phase(status, revision, stable),
@@ -131,10 +150,6 @@ def parse_rollout(document: Json) -> Rollout | None:
         labels=string_map(metadata.get("labels")),
         **annotations.read(mapping(metadata.get("annotations"))),
     )
-    replicas = read_count(spec.get("replicas", 1))
-    window = read_count(mapping(spec.get("rollbackWindow")).get("revisions"))
-    preview = text(blue_green.get("previewService"))
-    return Rollout(canary, strategy if is_canary else None, status, replicas, bool(deployment), window, preview)
 
 
 def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Mapping[str, ReplicaSet]) -> Canary:
@@ -319,7 +334,15 @@ def _estimate_stable(rollout: Rollout) -> Workload:
             ready = total  # with blueGreen, only the ready pods of the active version are counted
         ready = max(0, min(total - updated, ready - updated if canary.dynamic_stable_scale else ready))
     name = f"{canary.ref.name}-{canary.promoted_revision}"
-    return Workload(canary.ref.namespace, name, {}, (), rollout.replicas, ready, has_status="replicas" in status)
+    return Workload(
+        canary.ref.namespace,
+        name,
+        labels={},
+        images=(),
+        replicas=rollout.replicas,
+        ready_replicas=ready,
+        has_status="replicas" in status,
+    )
 
 
 def _read_weight_steps(strategy: Json) -> tuple[float, ...]:

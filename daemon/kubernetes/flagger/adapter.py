@@ -45,7 +45,9 @@ class FlaggerAdapter:
 
     async def annotate(self, canary: Canary, metadata: Json) -> Json:
         ref = canary.ref
-        return await self._client.merge(self._actor, CANARIES, ref.namespace, ref.name, {"metadata": metadata})
+        return await self._client.merge(
+            self._actor, resource=CANARIES, namespace=ref.namespace, name=ref.name, body={"metadata": metadata}
+        )
 
     async def restrain(self, canary: Canary, _enforcement: Enforcement) -> Json:
         raise errors.Rejected(f"Canary {canary.ref} has no pause: Flagger asks the gates")
@@ -71,12 +73,12 @@ class FlaggerAdapter:
         target, stable = map(deployments.read_deployment, (target_document, stable_document))
         skips_analysis = bool(document["spec"].get("skipAnalysis"))
         return RevertState(
-            current,
-            target,
-            target.pending_rollout,
-            stable,
-            stable.pending_rollout,
-            skips_analysis,
+            canary=current,
+            workload=target,
+            pending_rollout=target.pending_rollout,
+            stable=stable,
+            pending_stable_rollout=stable.pending_rollout,
+            skips_analysis=skips_analysis,
             max_unavailable=read_max_unavailable(stable_document),
         )
 

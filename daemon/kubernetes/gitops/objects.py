@@ -66,7 +66,7 @@ async def find_field_owner(
         try:
             found = await client.get(RESOURCES[owner.kind], owner.namespace, owner.name)
         except errors.ExternalError as error:
-            return FieldOwner(owner, target, pointer, Undo.UNKNOWN, _describe_failed_read(error))
+            return FieldOwner(owner, target, pointer=pointer, undo=Undo.UNKNOWN, problem=_describe_failed_read(error))
         state = read_state(owner, found, target)
         if state.lists_route:
             spec = mapping(found.get("spec"))
@@ -81,7 +81,17 @@ async def find_field_owner(
             )
             values = helm_values.find_weights(spec) if is_weight(pointer) else ()
             definer = _find_definer(state, found)
-            return FieldOwner(owner, target, pointer, undo, "", definer, is_left_alone, values, state.synced_at)
+            return FieldOwner(
+                owner,
+                target,
+                pointer=pointer,
+                undo=undo,
+                problem="",
+                defined_by=definer,
+                is_left_alone=is_left_alone,
+                weight_values=values,
+                synced_at=state.synced_at,
+            )
     return None
 
 

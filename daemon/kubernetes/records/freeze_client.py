@@ -66,7 +66,9 @@ class KubernetesFreezeClient:
 
     async def _change(self, freeze: Freeze, patch: Mapping[str, Any]) -> Freeze:
         body = msgspec.to_builtins({"metadata": {"resourceVersion": freeze.resource_version}, **patch})
-        return read_freeze(await self.client.merge(DAEMON, FREEZES, freeze.namespace, NAME, body))
+        return read_freeze(
+            await self.client.merge(actor=DAEMON, resource=FREEZES, namespace=freeze.namespace, name=NAME, body=body)
+        )
 
 
 def _limit(requests: tuple[Request, ...]) -> list[Request]:

@@ -47,7 +47,12 @@ class KubernetesRevisionClient:
         }
         body = names.CANARY_REVISION.extend_removals(body)
         updated = await self._client.merge(
-            DAEMON, CANARY_REVISIONS, before.namespace, before.name, body, subresource="status"
+            actor=DAEMON,
+            resource=CANARY_REVISIONS,
+            namespace=before.namespace,
+            name=before.name,
+            body=body,
+            subresource="status",
         )
         return read_revision(updated)
 
@@ -59,7 +64,9 @@ class KubernetesRevisionClient:
 
     async def remove_owner(self, record: CanaryRevision) -> None:
         body = {"metadata": {"ownerReferences": None}}
-        await self._client.merge(DAEMON, CANARY_REVISIONS, record.namespace, record.name, body)
+        await self._client.merge(
+            actor=DAEMON, resource=CANARY_REVISIONS, namespace=record.namespace, name=record.name, body=body
+        )
 
     async def delete(self, record: CanaryRevision) -> None:
         preconditions = {"uid": record.uid, "resource_version": record.resource_version}

@@ -78,7 +78,11 @@ class KubernetesRollbackClient:
     async def update_status(self, namespace: str, name: str, patch: StatusPatch, *, resource_version: str) -> Rollback:
         body = {"metadata": {"resourceVersion": resource_version}, "status": as_status(patch)}
         body = names.ROLLBACK.extend_removals(body)
-        return read_rollback(await self._client.merge(DAEMON, ROLLBACKS, namespace, name, body, subresource="status"))
+        return read_rollback(
+            await self._client.merge(
+                actor=DAEMON, resource=ROLLBACKS, namespace=namespace, name=name, body=body, subresource="status"
+            )
+        )
 
     async def read(self, namespace: str, name: str) -> Rollback | None:
         try:

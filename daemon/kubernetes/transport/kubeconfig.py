@@ -59,7 +59,9 @@ def select(kubeconfig: pathlib.Path | None, context: str | None) -> Context:
         problem = f"no server for context {context!r}" if context else "no current context"
         raise configuration_error(f"{problem} in {source}")
     user = ("user", str(selected.get("user")))
-    return Context(cluster, entries.get(user, {}), namespace, user[1], files.get(user, ""))
+    return Context(
+        cluster, user=entries.get(user, {}), namespace=namespace, user_name=user[1], user_file=files.get(user, "")
+    )
 
 
 def configuration_error(problem: str) -> errors.ConfigurationError:

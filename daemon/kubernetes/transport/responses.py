@@ -134,7 +134,9 @@ def _decode_object(raw: msgspec.Raw) -> ReceivedObject:
         except json_reader.MalformedJsonError:
             metadata = _Metadata()
     size = encoded.estimate_memory()
-    return ReceivedObject(metadata.namespace, metadata.name, metadata.version, document, problem, size)
+    return ReceivedObject(
+        metadata.namespace, metadata.name, version=metadata.version, document=document, problem=problem, size=size
+    )
 
 
 # -- errors, and streams of unknown length

@@ -190,16 +190,18 @@ def _is_undone(revert: Revert, current_hash: str, revision: str | None) -> bool:
 
 def write_revert(revert: Revert) -> str:
     """The value of the annotation ``REVERTED``."""
-    return json.dumps({
-        "templateHash": revert.template_hash,
-        "replacedTemplateHash": revert.replaced_template_hash,
-        "revision": revert.revision,
-        "by": revert.by,
-        **({"reason": revert.reason} if revert.reason else {}),
-        **({"deployed": True} if revert.was_deployed else {}),
-        **({"replacedContent": revert.replaced_content} if revert.replaced_content else {}),
-        "at": formats.format_time(revert.at),
-    })  # fmt: skip
+    return json.dumps(
+        {
+            "templateHash": revert.template_hash,
+            "replacedTemplateHash": revert.replaced_template_hash,
+            "revision": revert.revision,
+            "by": revert.by,
+            **({"reason": revert.reason} if revert.reason else {}),
+            **({"deployed": True} if revert.was_deployed else {}),
+            **({"replacedContent": revert.replaced_content} if revert.replaced_content else {}),
+            "at": formats.format_time(revert.at),
+        }
+    )
 
 
 def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
@@ -219,12 +221,12 @@ def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
         for name in ("templateHash", "replacedTemplateHash", "revision", "by")
     )
     return Revert(
-        written_hash,
-        replaced_hash,
-        revision,
-        " ".join(by.split()),
-        at,
-        limit_text(field_text(fields, "reason")),
+        template_hash=written_hash,
+        replaced_template_hash=replaced_hash,
+        revision=revision,
+        by=" ".join(by.split()),
+        at=at,
+        reason=limit_text(field_text(fields, "reason")),
         was_deployed=fields.get("deployed") is True,
         replaced_content=field_text(fields, "replacedContent")[:_MAX_TEXT_LENGTH],
     )
@@ -246,5 +248,10 @@ async def scale(client: KubernetesClient, canary: CanaryRef, workload: Workload,
     """Raises Conflict if the Deployment has changed since it was read."""
     body = {"metadata": {"resourceVersion": workload.resource_version}, "spec": {"replicas": replicas}}
     await client.merge(
-        Actor(canary.namespace), DEPLOYMENTS, workload.namespace, workload.name, body, subresource="scale"
+        actor=Actor(canary.namespace),
+        resource=DEPLOYMENTS,
+        namespace=workload.namespace,
+        name=workload.name,
+        body=body,
+        subresource="scale",
     )

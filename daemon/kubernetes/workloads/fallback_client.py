@@ -66,8 +66,10 @@ def _read_ports(spec: Mapping[str, Any]) -> list[tuple[Any, ...]]:
     ports = (port for _, port in list_mappings(spec, "ports"))
     return sorted(
         (
-            port.get("port"), str(port.get("targetPort") or port.get("port")), port.get("protocol") or "TCP",
+            port.get("port"),
+            str(port.get("targetPort") or port.get("port")),
+            port.get("protocol") or "TCP",
             port.get("name"),
         )
         for port in ports
-    )  # fmt: skip
+    )

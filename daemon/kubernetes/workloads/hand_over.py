@@ -49,7 +49,7 @@ async def to_appliers(
 
     async def attempt() -> None:
         operations = _plan_transfer(await client.get(resource, namespace, name), appliers[0], mark={})
-        await client.patch(actor, resource, namespace, name, operations)
+        await client.patch(actor, resource, namespace=namespace, name=name, operations=operations)
 
     with contextlib.suppress(errors.ExternalError):
         # With two owners, the one that changes the field next would have a conflict.
@@ -76,7 +76,7 @@ async def release_route(client: KubernetesClient, resource: Resource, ref: Route
         select = functools.partial(_select_returning, owned=before.appliers.get(appliers[0], {}), values=values)
         operations = _plan_transfer(document, appliers[0], select, mark={HANDED_OVER: {}})
         operations += _plan_omissions(document, appliers[0], select)
-        return await client.patch(actor, resource, ref.namespace, ref.name, operations)
+        return await client.patch(actor, resource, namespace=ref.namespace, name=ref.name, operations=operations)
 
     return await conflicts.retry(attempt)
 

@@ -27,10 +27,13 @@ async def list_templates(client: KubernetesClient, namespace: str, owner_uid: st
     """The pod templates of the ReplicaSets that this Deployment or Rollout owns, oldest first."""
     replica_sets, _ = await client.list(REPLICA_SETS, namespace)
     owned = [
-        replica_set for replica_set in replica_sets
-        if any(owner.get("controller") and owner.get("uid") == owner_uid
-               for owner in sequence(replica_set["metadata"].get("ownerReferences")))
-    ]  # fmt: skip
+        replica_set
+        for replica_set in replica_sets
+        if any(
+            owner.get("controller") and owner.get("uid") == owner_uid
+            for owner in sequence(replica_set["metadata"].get("ownerReferences"))
+        )
+    ]
     return tuple(sorted(parse_readable(_read_template, owned), key=lambda template: template.number))
 
 

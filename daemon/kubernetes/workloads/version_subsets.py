@@ -71,18 +71,30 @@ async def _change_subsets(client: KubernetesClient, canary: Canary, cluster_doma
     services |= canary.services | {backend.key for backend in canary.backends.stable}
     resource, rules = await _list_rules(client, namespace, services, cluster_domain)
     subsets = {one.subset for one in canary.backends.canary}
-    patches = [(one, tuple(_plan_patch(one, names, stable, pods.get(canary.workload), subsets))) for one in rules]
+    patches = [
+        (
+            one,
+            tuple(
+                _plan_patch(
+                    rule=one, names=names, stable=stable, canary=pods.get(canary.workload), canary_subsets=subsets
+                )
+            ),
+        )
+        for one in rules
+    ]
     for rule, operations in patches:
         owner = await find_field_owner(client, rule, "/spec/subsets") if operations else None
         if owner is not None and owner.may_undo:
             return frozenset()
     for name in (rule["metadata"]["name"] for rule, operations in patches if operations):
-        await access_review.require(client, "patch", resource, namespace, name)
+        await access_review.require(client, verb="patch", resource=resource, namespace=namespace, name=name)
     for rule, operations in patches:
         if operations:
             ref = CanaryRef(namespace, rule["metadata"]["name"])
-            written = await client.patch(USER, resource, namespace, ref.name, operations)
-            await release_own_fields(client, USER, resource, ref, written)
+            written = await client.patch(
+                actor=USER, resource=resource, namespace=namespace, name=ref.name, operations=operations
+            )
+            await release_own_fields(client, actor=USER, resource=resource, ref=ref, document=written)
     return names if rules else frozenset()
 
 

@@ -35,7 +35,9 @@ class KubernetesWorkloadClient:
     async def empty_replica_set(self, canary: CanaryRef, pods: Workload) -> None:
         body = {"metadata": {"resourceVersion": pods.resource_version}, "spec": {"replicas": 0}}
         actor = Actor(canary.namespace)
-        await self._client.merge(actor, REPLICA_SETS, pods.namespace, pods.name, body, subresource="scale")
+        await self._client.merge(
+            actor, resource=REPLICA_SETS, namespace=pods.namespace, name=pods.name, body=body, subresource="scale"
+        )
 
     async def list_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
         """Includes those whose pause was interrupted before Pullback gave up the ownership of its fields."""

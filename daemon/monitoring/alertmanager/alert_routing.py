@@ -42,7 +42,16 @@ class RouteMatch:
         return "..." in self.group_by
 
 
-_DEFAULTS = RouteMatch((), "", (), 30.0, 300.0, 14400.0, is_muted=False, is_certain=True)
+_DEFAULTS = RouteMatch(
+    path=(),
+    receiver="",
+    group_by=(),
+    group_wait=30.0,
+    group_interval=300.0,
+    repeat_interval=14400.0,
+    is_muted=False,
+    is_certain=True,
+)
 
 
 # -- receivers

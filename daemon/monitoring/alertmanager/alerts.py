@@ -222,7 +222,9 @@ class AlertmanagerAlerts:
         self._urls = [url.rstrip("/") + _PATH for url in urls]
         self._receiver = receiver
         self._is_selected = is_selected
-        self._access = Access(bearer_token_file, username, password_file, ca_file, headers)
+        self._access = Access(
+            bearer_token_file, username, password_file=password_file, ca_file=ca_file, headers=headers
+        )
         self._timeout = timeout
 
     async def read_firing_alerts(self) -> AlertGroup:
@@ -232,9 +234,10 @@ class AlertmanagerAlerts:
             if isinstance(result, BaseException) and not isinstance(result, errors.ExternalError):
                 raise result
         responses = {
-            url: result for url, result in zip(self._urls, results, strict=True)
+            url: result
+            for url, result in zip(self._urls, results, strict=True)
             if not isinstance(result, BaseException)
-        }  # fmt: skip
+        }
         if not responses:
             raise next(result for result in results if isinstance(result, errors.ExternalError))
         # A thread parses megabytes of JSON, so that webhooks are answered in time.

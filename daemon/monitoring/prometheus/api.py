@@ -101,14 +101,24 @@ class PrometheusApi:
         is_get = method == "GET"
         try:
             url = yarl.URL(f"{base}/api/v1/{path}")
-            async with asyncio.timeout(self._timeout), self._session.request(
-                method, url, params=parameters if is_get else None, data=None if is_get else parameters,
-                headers=headers, ssl=tls, timeout=http_responses.NO_TIMEOUT,
-                # A redirect would remove the body of a POST, and send the configured headers to another host.
-                allow_redirects=is_get and not self._access.headers,
-            ) as response:  # fmt: skip
+            async with (
+                asyncio.timeout(self._timeout),
+                self._session.request(
+                    method,
+                    url,
+                    params=parameters if is_get else None,
+                    data=None if is_get else parameters,
+                    headers=headers,
+                    ssl=tls,
+                    timeout=http_responses.NO_TIMEOUT,
+                    # A redirect would remove the body of a POST, and send the configured headers to another host.
+                    allow_redirects=is_get and not self._access.headers,
+                ) as response,
+            ):
                 body, is_truncated = await http_responses.read_body(response, max_bytes)
-                return HttpResponse(url, response.status, response.headers, body, not is_truncated)
+                return HttpResponse(
+                    url, response.status, headers=response.headers, body=body, is_complete=not is_truncated
+                )
         except (aiohttp.ClientError, OSError, ValueError) as error:
             raise errors.Unavailable(f"{self.name}: {http_responses.describe(error)}") from error
 

@@ -57,9 +57,15 @@ class DescribedCanaryMetrics(PrometheusCanaryMetrics):
     """Also reads sources of the type ``DescribedSource``."""
 
     def __init__(
-        self, session: aiohttp.ClientSession, *, url: str, window: float, timeout: float, access: Access,
+        self,
+        session: aiohttp.ClientSession,
+        *,
+        url: str,
+        window: float,
+        timeout: float,
+        access: Access,
         custom: Sequence[Family] = (),
-    ) -> None:  # fmt: skip
+    ) -> None:
         super().__init__(session, url=url, window=window, timeout=timeout, access=access)
         self.describe = RequestDescriber(self._api, custom).describe
 
@@ -116,9 +122,15 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
     no pod. It does not apply to a Rollout."""
 
     def __init__(
-        self, session: aiohttp.ClientSession, *, url: str, query: str, timeout: float, access: Access,
+        self,
+        session: aiohttp.ClientSession,
+        *,
+        url: str,
+        query: str,
+        timeout: float,
+        access: Access,
         custom: Sequence[Family] = (),
-    ) -> None:  # fmt: skip
+    ) -> None:
         super().__init__(session, url=url, query=query, timeout=timeout, access=access)
         self._describer = RequestDescriber(self._api, custom)
         self._any_counter = select_any_counter(custom)

@@ -77,9 +77,12 @@ class PrometheusTrafficMetrics:
         if any(not name and field in self._query.get_identifiers() for field, name in names.items()):
             return None  # with an empty name the query would count requests of other workloads
         values = {
-            **names, "namespace": canary.workload_namespace, "name": canary.ref.name, "service": canary.service,
+            **names,
+            "namespace": canary.workload_namespace,
+            "name": canary.ref.name,
+            "service": canary.service,
             "revision": canary.revision,
-        }  # fmt: skip
+        }
         try:
             return templates.fill(self._query.template, values)
         except ValueError as error:
@@ -173,8 +176,9 @@ class PrometheusCanaryMetrics:
                 ChartSource(
                     label, series["metric"]["destination_workload_namespace"], series["metric"][label.value]
                 ): on_grid(series["values"], span)
-                for series in result if label.value in series["metric"]
-            }  # fmt: skip
+                for series in result
+                if label.value in series["metric"]
+            }
         except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
             raise errors.Unavailable(f"{self._what}: the series cannot be read") from error
 

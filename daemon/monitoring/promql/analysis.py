@@ -61,8 +61,10 @@ def find_windows(expression: Expression, recordings: Recordings) -> list[float]:
 
 
 def is_quantile(expression: Expression, recordings: Recordings) -> bool:
-    return any(isinstance(one, Call) and one.function == "histogram_quantile"
-               for one in iterate_expanded(expression, recordings))  # fmt: skip
+    return any(
+        isinstance(one, Call) and one.function == "histogram_quantile"
+        for one in iterate_expanded(expression, recordings)
+    )
 
 
 # -- thresholds
@@ -135,10 +137,9 @@ def find_error_condition(expression: Expression, recordings: Recordings, error_r
 def compares_measurements(expression: Expression) -> bool:
     """Whether two measurements are compared with each other, possibly with a factor."""
     return any(
-        isinstance(one, Binary) and one.operator in COMPARISONS
-        and not is_scalar(one.left) and not is_scalar(one.right)
+        isinstance(one, Binary) and one.operator in COMPARISONS and not is_scalar(one.left) and not is_scalar(one.right)
         for one in iterate_nodes(expression)
-    )  # fmt: skip
+    )
 
 
 def find_scale(measured: Expression, recordings: Recordings) -> float | None:
@@ -185,8 +186,12 @@ def evaluate_constant(expression: Expression) -> float | None:
             if left is None or right is None:
                 return None
             try:
-                return {"+": left + right, "-": left - right, "*": left * right,
-                        "/": left / right if right else None}.get(expression.operator)  # fmt: skip
+                return {
+                    "+": left + right,
+                    "-": left - right,
+                    "*": left * right,
+                    "/": left / right if right else None,
+                }.get(expression.operator)
             except OverflowError:
                 return None
         case _:

@@ -261,6 +261,11 @@ def _convert_binary(parsed: parser.BinaryExpr, patterns: _Patterns) -> Binary:
     labels = modifier.matching
     matching = "" if labels is None else "on" if labels.type == parser.LabelModifierType.Include else "ignoring"
     return Binary(
-        plain.operator, plain.left, plain.right, matching, tuple(labels.labels) if labels else (),
-        _GROUP_MODIFIERS.get(str(modifier.card), ""), tuple(modifier.group_labels or ()),
-    )  # fmt: skip
+        plain.operator,
+        plain.left,
+        right=plain.right,
+        matching=matching,
+        labels=tuple(labels.labels) if labels else (),
+        group=_GROUP_MODIFIERS.get(str(modifier.card), ""),
+        included=tuple(modifier.group_labels or ()),
+    )

@@ -234,7 +234,7 @@ def _error_alert(
         WINDOW_ANNOTATION: _duration(timing.windows[window] + timing.scrape + INTERVAL),
         YIELDS_ANNOTATION: "true",
     }
-    return _alert(subject, name, expression, "critical", annotations)
+    return _alert(subject, name, expression=expression, severity="critical", annotations=annotations)
 
 
 def _unanswered(subject: Subject, timing: _Timing, callers: str) -> list[Rule]:
@@ -250,7 +250,9 @@ def _unanswered(subject: Subject, timing: _Timing, callers: str) -> list[Rule]:
         "threshold": unanswered.THRESHOLD,
         WINDOW_ANNOTATION: _duration(window + timing.scrape + INTERVAL),
     }
-    alert = _alert(subject, "CanaryHighErrorRate", expression, "critical", annotations)
+    alert = _alert(
+        subject, name="CanaryHighErrorRate", expression=expression, severity="critical", annotations=annotations
+    )
     alert["labels"] |= unanswered.LABELS
     return [*(_record(subject, *one) for one in records.items()), alert | {"for": _duration(wait)}]
 
@@ -306,7 +308,9 @@ def _latency(subject: Subject, timing: _Timing, ratio: float, *, excuses_warm_up
         "value": value,
         "threshold": f"{ratio - 1:.0%} above stable",
     }
-    alert = _alert(subject, "CanaryLatencyDegradation", expression, "warning", annotations)
+    alert = _alert(
+        subject, name="CanaryLatencyDegradation", expression=expression, severity="warning", annotations=annotations
+    )
     yield alert | {"for": _duration((4 if excuses_warm_up else 2) * timing.scrape)}
 
 

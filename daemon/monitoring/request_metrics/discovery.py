@@ -130,7 +130,11 @@ def describe_series(
         scrape = scrapes.get(str(number), 0.0)
         own = [one for one in series if names and _is_at(one[0], place, canary, names)]
         try:
-            if own and (found := _describe(canary, place, own, probe_paths, custom, scrape)):
+            if own and (
+                found := _describe(
+                    canary, place, series=own, probe_paths=probe_paths, custom=custom, scrape_seconds=scrape
+                )
+            ):
                 return spellings.restore(found)
         except errors.Rejected as error:
             problem = problem or error
@@ -156,7 +160,9 @@ def describe_pod_metrics(
     of_sidecar = [one for one in series if one[0].get("reporter") == "destination"]
     place = SIDECAR if of_sidecar else SCRAPED_POD
     own = [({**labels, "pod": "scraped"}, value) for labels, value in of_sidecar or series]
-    found = find_names(canary, place.naming) and _describe(canary, place, own, probe_paths, custom, scrape_seconds)
+    found = find_names(canary, place.naming) and _describe(
+        canary, place, series=own, probe_paths=probe_paths, custom=custom, scrape_seconds=scrape_seconds
+    )
     if not found:
         raise errors.Rejected(
             "the pod has no known metric of requests; if it has its own, name it in detection.metrics"
@@ -198,9 +204,13 @@ def _is_at(labels: Mapping[str, str], place: Place, canary: Canary, names: tuple
 
 
 def _describe(
-    canary: Canary, place: Place, series: Sequence[Series], probe_paths: Collection[str], custom: Sequence[Family],
+    canary: Canary,
+    place: Place,
+    series: Sequence[Series],
+    probe_paths: Collection[str],
+    custom: Sequence[Family],
     scrape_seconds: float,
-) -> RequestDescription | None:  # fmt: skip
+) -> RequestDescription | None:
     chosen = _choose_families(series, place, custom)
     names = find_names(canary, place.naming)
     if not chosen or names is None:
@@ -208,13 +218,19 @@ def _describe(
     by_family = {one: [labels for labels, _ in _select(series, one)] for one in chosen}
     first = chosen[0]
     has_histogram = any(labels.get("__name__") == first.histogram for labels, _ in series)
+    canary_names, stable_names = names
     return RequestDescription(
-        canary.workload_namespace, canary.ref.name,
-        tuple(counter for one, found in by_family.items() for counter in describe_counter(one, found, probe_paths)),
-        place, *names, _find_revision_label(by_family[first], place) if names[0] == names[1] else "",
-        first.histogram if has_histogram else "", first.seconds,
-        float(max(1, round(scrape_seconds))) if 0 < scrape_seconds < 3600 else 0.0,
-    )  # fmt: skip
+        namespace=canary.workload_namespace,
+        name=canary.ref.name,
+        counters=tuple(*describe_counter(family, found, probe_paths) for family, found in by_family.items()),
+        place=place,
+        canary=canary_names,
+        stable=stable_names,
+        revision_label=_find_revision_label(by_family[first], place) if canary_names == stable_names else "",
+        histogram=first.histogram if has_histogram else "",
+        histogram_seconds=first.seconds,
+        scrape_seconds=float(max(1, round(scrape_seconds))) if 0 < scrape_seconds < 3600 else 0.0,
+    )
 
 
 def _select(series: Sequence[Series], family: Family) -> list[Series]:
@@ -235,8 +251,9 @@ def _choose_families(series: Sequence[Series], place: Place, custom: Sequence[Fa
     hides_status = (
         labels.get("__name__") == families.GRPC_WITHOUT_STATUS
         or any(families.is_grpc_call(one, labels) for one in http)
-        for labels, _ in series if not families.is_monitoring(_without_port_name(labels), ())
-    )  # fmt: skip
+        for labels, _ in series
+        if not families.is_monitoring(_without_port_name(labels), ())
+    )
     if not grpc and any(hides_status):
         raise errors.Rejected(families.HIDDEN_GRPC_STATUS)
     return http + grpc

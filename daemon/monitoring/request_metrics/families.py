@@ -37,26 +37,35 @@ def build_family(counter: str, status_label: str = "", histogram: str = "") -> F
 
 
 ISTIO = Family(
-    "istio_requests_total", "istio_request_duration_milliseconds_bucket",
-    ("response_code", "grpc_response_status"), 0.001, ("reporter", "destination"),
-)  # fmt: skip
+    counter="istio_requests_total",
+    histogram="istio_request_duration_milliseconds_bucket",
+    status=("response_code", "grpc_response_status"),
+    seconds=0.001,
+    only=("reporter", "destination"),
+)
 WAYPOINT = f"{ISTIO.counter} of a waypoint"
 """The source of counters that can lack the requests of an ingress gateway."""
 LINKERD = Family(
-    "response_total", "response_latency_ms_bucket", ("status_code", "grpc_status", "classification"), 0.001,
-    ("direction", "inbound"),
-)  # fmt: skip
+    counter="response_total",
+    histogram="response_latency_ms_bucket",
+    status=("status_code", "grpc_status", "classification"),
+    seconds=0.001,
+    only=("direction", "inbound"),
+)
 LINKERD_REQUESTS = "request_total"
 """Counts a request when it begins. It is the only count of one whose client gives up."""
 PROXY_FAMILIES = (
     ISTIO,
     LINKERD,
     Family(
-        "envoy_http_downstream_rq_xx", "envoy_http_downstream_rq_time_bucket", ("envoy_response_code_class",), 0.001,
-        ("envoy_http_conn_manager_prefix", "ingress"),
+        counter="envoy_http_downstream_rq_xx",
+        histogram="envoy_http_downstream_rq_time_bucket",
+        status=("envoy_response_code_class",),
+        seconds=0.001,
+        only=("envoy_http_conn_manager_prefix", "ingress"),
     ),
     build_family("traefik_service_requests_total", "code", "traefik_service_request_duration_seconds"),
-)  # fmt: skip
+)
 HTTP_FAMILIES = (
     build_family("http_requests_total", histogram="http_request_duration_seconds"),
     build_family("http_server_requests_seconds_count"),

@@ -215,7 +215,11 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         outcome, users = _describe_zero(record, canary, facts.stable_version)
         title = f"{version} {state}{outcome}"
     account = Account(
-        f"{record.canary}: {title}", users, describe_cause(record), (step, if_wrong), is_under_way and bool(weight)
+        title=f"{record.canary}: {title}",
+        users=users,
+        why=describe_cause(record),
+        advice=(step, if_wrong),
+        affects_users=is_under_way and bool(weight),
     )
 
     if record.is_drill:
@@ -225,7 +229,9 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         return account
     if facts.has_harm_page:
         return outages.put_into_past(account, outage, record)
-    return outages.add_to_rollback(account, outage, record, canary, facts.workload, facts.revisions)
+    return outages.add_to_rollback(
+        account, outage, record=record, canary=canary, workload=facts.workload, revisions=facts.revisions
+    )
 
 
 def _describe_zero(record: Rollback, canary: Canary, stable_version: str) -> tuple[str, str]:

@@ -222,7 +222,9 @@ class ButtonService:
     def _report(self, click: Click, record: Rollback | CanaryRevision, result: str) -> None:
         user = next(filter(None, click.users.values()), "")
         person = f"{user} ({click.person})" if user else click.person
-        self._observer.button_clicked(record.canary, record.revision, click.button, person, text.to_single_line(result))
+        self._observer.button_clicked(
+            record.canary, record.revision, button=click.button, person=person, result=text.to_single_line(result)
+        )
 
     def _refuse(self, click: Click, record: Rollback | CanaryRevision, problem: str) -> ClickRefusedError:
         self._report(click, record, f"refused: {problem}")
@@ -309,7 +311,9 @@ class ButtonService:
     def _plan_approval(self, record: CanaryRevision, user: str, reason: str) -> dict[str, str | None]:
         status = self._read_status(record)
         request = ApprovalRequest(reason, record.revision)
-        return user_actions.plan_approval(status, request, user, self._clock.now(), self._clock_tolerance)
+        return user_actions.plan_approval(
+            status, request, user=user, now=self._clock.now(), clock_tolerance=self._clock_tolerance
+        )
 
     async def _plan_revert(self, record: Rollback, user: str, target: str) -> tuple[PlannedRevert, ChosenVersion]:
         canary = self._read_status(record).canary
@@ -449,7 +453,9 @@ class ApprovalRequestTask(Task):
         if canary is None:
             return None
         for record, gate in self._find_ended(ref):
-            notice = revision_notices.build_end_notice(record, canary, gate, self._severity, self._clock.now())
+            notice = revision_notices.build_end_notice(
+                record, canary, gate=gate, severity=self._severity, now=self._clock.now()
+            )
             if notice is not None:
                 await self._notices.send(record, notice, leadership, is_separate=False)
         return None

@@ -23,7 +23,9 @@ async def request_release(client: KubernetesClient, record: Rollback, by: str, r
     if record.trigger is Trigger.DETECTION and record.judged is not None:
         written[rollback_client.JUDGED_VERSION] = record.judged.dump()
     body = {"metadata": {"resourceVersion": record.resource_version, "annotations": written}}
-    return rollback_client.read_rollback(await client.merge(USER, ROLLBACKS, record.namespace, record.name, body))
+    return rollback_client.read_rollback(
+        await client.merge(actor=USER, resource=ROLLBACKS, namespace=record.namespace, name=record.name, body=body)
+    )
 
 
 class KubernetesUserClient:

@@ -137,10 +137,11 @@ def plan_approval(
     existing = _find_valid_approval(status, policy, now, clock_tolerance)
     if existing is None:
         return {
-            annotations.APPROVED: revision, annotations.APPROVED_BY: user,
+            annotations.APPROVED: revision,
+            annotations.APPROVED_BY: user,
             annotations.APPROVED_UNTIL: formats.format_time(until),
             annotations.APPROVAL_REASON: annotations.limit_text(reason),
-        }  # fmt: skip
+        }
     if user in existing.by:
         end = (
             f" until {messages.describe_time(existing.expires_at.isoformat())}"
@@ -175,7 +176,9 @@ def plan_missing_approval(
     missing = max(0, policy.approvals - len(approvers))
     if not missing or user in approvers:
         return {}, missing
-    return plan_approval(status, ApprovalRequest(reason), user, now, clock_tolerance), missing - 1
+    return plan_approval(
+        status, request=ApprovalRequest(reason), user=user, now=now, clock_tolerance=clock_tolerance
+    ), missing - 1
 
 
 def _read_policy(status: CanaryStatus) -> PromotionPolicy:

@@ -42,7 +42,13 @@ class Subject(NamedTuple):
 def about_replicas(canary: ReplicaCanary, alert: Alert) -> Subject:
     ref = CanaryRef(canary.namespace, canary.name)
     kind = ObjectKind(DEPLOYMENTS.api_version, DEPLOYMENTS.kind)
-    return Subject("canary-without-route", ref, kind, alerts.describe_without_route(_name(alert), canary), canary.uid)
+    return Subject(
+        key="canary-without-route",
+        ref=ref,
+        kind=kind,
+        account=alerts.describe_without_route(_name(alert), canary),
+        uid=canary.uid,
+    )
 
 
 def about_unread_route(route: RouteRef, namespace: str, detail: str, alert: Alert) -> Subject:

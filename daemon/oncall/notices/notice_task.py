@@ -265,9 +265,9 @@ class RollbackNoticeTask(Task):
         return notice_plan.Channel(
             self._delivery_queue.name,
             channel.style,
-            channel.closes_incidents,
-            self._drills,
-            self._manual_incidents,
+            closes_incidents=channel.closes_incidents,
+            drills=self._drills,
+            manual_incidents=self._manual_incidents,
             is_selected=self._is_selected(record),
         )
 
@@ -293,7 +293,12 @@ class RollbackNoticeTask(Task):
         stored = self._delivery_state(record)
         is_settled = not stored.pending and queue.unstored.add_to(stored) == stored
         can_merge = is_settled and getattr(queue.channel, "is_idempotent", False)
-        if not (can_merge and await queue.send_together(ref, due, stored.reference, update, leadership)):
+        if not (
+            can_merge
+            and await queue.send_together(
+                ref, notices=due, reference=stored.reference, update=update, leadership=leadership
+            )
+        ):
             await queue.send(ref, due[0], plan=plan, update=update, leadership=leadership)
 
     def _delivery_state(self, record: Rollback) -> DeliveryState:
@@ -364,11 +369,16 @@ class PromotionNoticeTask(Task):
         for record in self._find_unreported(ref):
             if revision_notices.must_be_finished(record, canary):
                 notice = revision_notices.build_finish_notice(
-                    record, canary, self._style, self._severity, self._clock.now()
+                    record, canary, style=self._style, severity=self._severity, now=self._clock.now()
                 )
             else:
                 notice = revision_notices.build_promotion_notice(
-                    record, self._store.revisions(ref), canary, self._style, self._severity, self._store.records(ref)
+                    record,
+                    records=self._store.revisions(ref),
+                    canary=canary,
+                    style=self._style,
+                    severity=self._severity,
+                    rollbacks=self._store.records(ref),
                 )
                 if notice and unapproved.lacks_approval(
                     record, canary, self._profiles.get(canary.profile or "default")
@@ -434,7 +444,9 @@ class GateNoticeTask(Task):
             seconds = (self._notice_time(record, gate) - now).total_seconds()
             if seconds > 0:
                 return seconds
-            notice = revision_notices.build_gate_notice(record, canary, gate, self._style, self._severity, now)
+            notice = revision_notices.build_gate_notice(
+                record, canary, gate=gate, style=self._style, severity=self._severity, now=now
+            )
             if notice is None:
                 return None
             await self._notices.send(record, notice, leadership)

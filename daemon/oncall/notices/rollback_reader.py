@@ -28,4 +28,11 @@ def read_summary(record: Rollback, store: Store, snapshots: SnapshotBuilder, opt
     # With an empty state, because building a snapshot changes the state.
     snapshot = snapshots.build(record.canary, ReconcileState(record.canary))
     zero_commands = messages.zero_commands(snapshot)
-    return build_summary(record, canary, zero_commands, snapshot.promotion.revert_command, options, facts)
+    return build_summary(
+        record,
+        canary,
+        zero_commands=zero_commands,
+        revert_command=snapshot.promotion.revert_command,
+        options=options,
+        facts=facts,
+    )

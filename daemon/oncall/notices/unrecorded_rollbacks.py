@@ -94,7 +94,9 @@ class UnrecordedRollbacks(Observer):
         self._sent: dict[tuple[CanaryRef, str, str], _Sent] = {}
         """By canary, channel and the ``dedup_key`` of the notice."""
         self._has_failures = asyncio.Event()
-        self._without_canary = alerts_without_canary.AlertNotices(channels, observer, severity, self._selects, rules)
+        self._without_canary = alerts_without_canary.AlertNotices(
+            channels, observer, severity=severity, selects=self._selects, rules=rules
+        )
 
     def _selects(self, channel: str, ref: CanaryRef, severity: Severity) -> bool:
         return is_selected(self._selectors.get(channel, EVERYTHING), self._store, ref, severity)
@@ -179,7 +181,9 @@ class UnrecordedRollbacks(Observer):
         for name in due:
             failure.started.add((name, key))
             style = self._channels[name].style
-            notice = unrecorded_notices.build_notice(snapshot, key, failure.problem, style, self._severity)
+            notice = unrecorded_notices.build_notice(
+                snapshot, key, problem=failure.problem, style=style, severity=self._severity
+            )
             if notice is not None:
                 deliveries.create_task(self._deliver(ref, name, notice, failure))
 

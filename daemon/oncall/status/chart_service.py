@@ -102,8 +102,12 @@ class ChartService:
             since.timestamp(), until.timestamp(), points=_POINTS, finest=self._finest(since, until)
         )
         document: dict[str, Any] = {
-            "start": span.start, "step": span.step, "problem": None, "series": {}, "criteria": [],
-        }  # fmt: skip
+            "start": span.start,
+            "step": span.step,
+            "problem": None,
+            "series": {},
+            "criteria": [],
+        }
         document["measured"] = comparison_views.build_series(await self._read_revisions(ref, since, until), span)
         canary = self._store.canary(ref)
         if self._metrics is None:

@@ -64,7 +64,9 @@ class DashboardService:
         self._store = store
         self._snapshots = snapshots
         self._context = gates.context
-        self._health = HealthReader(store, snapshots, gates, queries.read_protection, queries.read_doubt)
+        self._health = HealthReader(
+            store, snapshots, gates=gates, protection=queries.read_protection, read_doubt=queries.read_doubt
+        )
         self._queries = queries
         self._clock = clock
         self._summary_options = summary_options
@@ -111,9 +113,10 @@ class DashboardService:
     async def _page(self, known: Ranking, wanted: CanaryFilter) -> dict[str, Any]:
         search = wanted.search.lower()
         chosen = [
-            one for one in known
+            one
+            for one in known
             if wanted.namespace in {None, one.canary.ref.namespace} and search in str(one.canary.ref).lower()
-        ]  # fmt: skip
+        ]
         found = [one for one in chosen if not wanted.attention or one.health.state in canary_health.NEEDS_ATTENTION]
         frozen = (freeze for freeze in self._store.all_freezes() if wanted.namespace in {None, freeze.namespace})
         page = found[wanted.offset : wanted.offset + wanted.limit]

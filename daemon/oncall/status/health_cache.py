@@ -175,7 +175,9 @@ class HealthReader:
         destinations = store.destinations(canary)
         empty = find_empty(destinations)
         is_off = bool(empty) and is_switched_off(canary, stable, revisions, context.now())
-        pages = find_pages(destinations, revisions, rollbacks, context.now(), limit, has_empty_routes=bool(empty))
+        pages = find_pages(
+            destinations, revisions, rollbacks=rollbacks, now=context.now(), limit=limit, has_empty_routes=bool(empty)
+        )
         bake_ends_at = self._snapshots.bake_ends_at(canary)
         replacing = canary.revision if bake_ends_at and count_earlier_pods(canary, stable) else ""
         return StatusFacts(
@@ -197,11 +199,13 @@ class HealthReader:
             is_switched_off=is_off,
             unread_paths=store.unread_paths(canary),
             silence=context.find_silence(canary),
-            standstill=find_standstill(canary, destinations.workloads, revisions, rollbacks, context.now()),
+            standstill=find_standstill(
+                canary, destinations.workloads, records=revisions, rollbacks=rollbacks, now=context.now()
+            ),
             bake_ends_at=None if canary.is_under_analysis else bake_ends_at,
             protection=protection,
             answered_page=revert_health.find_answered_page(
-                canary, workload, stable, rollbacks, revisions, context.now()
+                canary, workload, stable=stable, records=rollbacks, revisions=revisions, now=context.now()
             ),
             open_page=bake_failures.find_open(rollbacks, revisions, context.now(), replacing),
             harm_after_rollback=rollback_bake.find_harm(revisions, canary.revision, context.now()),
@@ -246,10 +250,13 @@ def health_document(health: CanaryHealth) -> dict[str, Any]:
         "nextStep": health.next_step,
         "command": health.command or None,
         "furtherSteps": [{"condition": condition, "command": command} for condition, command in health.further_steps],
-        "alternative": None if health.alternative is None else {
-            "condition": health.alternative[0], "command": health.alternative[1],
+        "alternative": None
+        if health.alternative is None
+        else {
+            "condition": health.alternative[0],
+            "command": health.alternative[1],
         },
-    }  # fmt: skip
+    }
 
 
 # -- the health of all canaries

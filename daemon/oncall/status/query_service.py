@@ -156,18 +156,20 @@ class QueryService:
             ],
             "pausedBy": [pause.alertname for pause in canary.active_alert_pauses],
             "approval": approval_document(canary),
-            "advance": None if canary.advance_request is None else {
+            "advance": None
+            if canary.advance_request is None
+            else {
                 "to": canary.advance_request.weight,
                 "by": canary.advance_request.by,
                 "revision": canary.advance_request.revision,
             },
             "record": record.name if record is not None else None,
-            **_verdict_document(canary, record, weight, rollbacks, self.read_doubt()),
+            **_verdict_document(canary, record, weight=weight, rollbacks=rollbacks, doubt=self.read_doubt()),
             "analysis": canary.analysis.text if canary.analysis is not None and canary.is_under_analysis else None,
             "limit": _limit_document(self._context.limit(canary)),
             "next": self._next_command(canary),
             "hooks": [_webhook_document(webhook) for webhook in state.hooks] if state else [],
-        }  # fmt: skip
+        }
 
     def _describe_release(self, canary: Canary, record: CanaryRevision | None) -> dict[str, Any]:
         """``release`` confirms the version that the document shows. ``pending`` is the one that has replaced it."""
@@ -277,10 +279,15 @@ class QueryService:
             "open": answer.opened,
             "reason": answer.decision.reason.value,
             "detail": answer.decision.detail,
-            "answered": None if last is None else {
-                "open": last.opened, "reason": last.reason, "detail": last.detail, "at": timestamp(last.at),
+            "answered": None
+            if last is None
+            else {
+                "open": last.opened,
+                "reason": last.reason,
+                "detail": last.detail,
+                "at": timestamp(last.at),
             },
-        }  # fmt: skip
+        }
 
     def version(self, canary: Canary) -> str:
         """Returns the version of the revision. The workload can already have the next one."""
@@ -447,16 +454,26 @@ def rollback_document(record: Rollback) -> dict[str, Any]:
         "proof": list(record.proof),
         "severity": record.severity.value if record.severity else None,
         "evidence": _evidence_document(record),
-        "cleanup": None if record.cleanup is None else {
-            "state": record.cleanup.state.value, "detail": record.cleanup.detail, "at": timestamp(record.cleanup.at),
+        "cleanup": None
+        if record.cleanup is None
+        else {
+            "state": record.cleanup.state.value,
+            "detail": record.cleanup.detail,
+            "at": timestamp(record.cleanup.at),
         },
         "followUps": [
-            {"kind": one.kind.value, "name": one.name, "state": one.state.value, "detail": one.detail,
-             "at": timestamp(one.at)} for one in record.follow_ups
+            {
+                "kind": one.kind.value,
+                "name": one.name,
+                "state": one.state.value,
+                "detail": one.detail,
+                "at": timestamp(one.at),
+            }
+            for one in record.follow_ups
         ],
         "notices": [_notice_document(notice) for notice in record.notices],
         "message": record.message,
-    }  # fmt: skip
+    }
 
 
 def revision_document(record: CanaryRevision) -> dict[str, Any]:
@@ -491,9 +508,13 @@ def revision_document(record: CanaryRevision) -> dict[str, Any]:
         ],
         "answered": {
             one.hook: {
-                "open": one.opened, "reason": one.reason, "detail": one.detail, "at": timestamp(one.at),
+                "open": one.opened,
+                "reason": one.reason,
+                "detail": one.detail,
+                "at": timestamp(one.at),
                 "closedSince": timestamp(one.closed_since),
-            } for one in record.gates
+            }
+            for one in record.gates
         },
         "timeline": [
             {
@@ -508,7 +529,7 @@ def revision_document(record: CanaryRevision) -> dict[str, Any]:
         ],
         **interruptions_document(record),
         "droppedEntries": record.dropped_entries,
-    }  # fmt: skip
+    }
 
 
 def interruptions_document(record: CanaryRevision | None) -> dict[str, Any]:

@@ -116,7 +116,9 @@ class RuleWriter:
         if reopened is not None and limit_plan.holds_weight(limit) and self._has_full_weight(canary, reopened):
             reopened = None
         outdated = tuple(other for other in with_weights if other is not record)
-        return RuleWork(canary, record, plan_rules(facts), reopened, restorable, outdated)
+        return RuleWork(
+            canary, record, plan=plan_rules(facts), reopened=reopened, restorable=restorable, outdated=outdated
+        )
 
     def _exceeds_by_backend(self, canary: Canary, limit: TrafficLimit, record: CanaryRevision | None) -> bool:
         """Whether the weight is 100% because the rules name only the canary, and the limit is lower.

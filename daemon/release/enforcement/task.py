@@ -141,7 +141,9 @@ class LimitTask(Task):
     def _plan(self, canary: Canary) -> LimitPlan:
         hold = self._plan_hold(canary)
         limit = self._snapshots.limit(hold.apply_to(canary), self._states.get(canary.ref))
-        return limit_plan.plan_limit(canary, hold, limit, self._snapshots.weight(canary), self._clock.now())
+        return limit_plan.plan_limit(
+            canary, hold, limit=limit, weight=self._snapshots.weight(canary), now=self._clock.now()
+        )
 
     def _plan_hold(self, canary: Canary) -> NextHold:
         monitor = self._monitor if self._monitor is not None and self._monitor.acts_on(canary) else None

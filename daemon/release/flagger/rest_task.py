@@ -201,7 +201,13 @@ class RestTask(Task):
         if now < self._next_questions.get(canary.ref, now):
             return False
         self._next_questions[canary.ref] = now + _ASK_INTERVAL
-        hook = FlaggerWebhook(WebhookType.CONFIRM_TRAFFIC_INCREASE, canary.ref, canary.phase, canary.checksum, {})
+        hook = FlaggerWebhook(
+            type=WebhookType.CONFIRM_TRAFFIC_INCREASE,
+            canary=canary.ref,
+            phase=canary.phase,
+            checksum=canary.checksum,
+            metadata={},
+        )
         return (await self._gates.answer(hook)).opened
 
     async def _lift(self, canary: Canary, leadership: Leadership) -> None:

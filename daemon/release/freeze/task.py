@@ -54,4 +54,6 @@ class FreezeTask(Task):
         return list(filter(None, [self._store.canary(ref)])) if ref.name else self._store.canaries_in(ref.namespace)
 
     def _plan(self, freeze: Freeze, ref: CanaryRef) -> entries.Entries:
-        return entries.find_missing(self._store, self._snapshots, freeze, self._select(ref), self._clock.now())
+        return entries.find_missing(
+            self._store, self._snapshots, freeze=freeze, canaries=self._select(ref), now=self._clock.now()
+        )

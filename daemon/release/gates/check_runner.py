@@ -125,7 +125,8 @@ class CheckRunner:
     def _use_result(self, name: str, entry: _Entry, max_age: float | None) -> CheckStatus:
         status = self._status(name, entry)
         was_late = entry.late
-        entry.late, entry.missed = False, entry.task is not None
+        entry.late = False
+        entry.missed = entry.task is not None
         if max_age is None or status.finished_at is None or self._checks[name].once:
             return status
         if was_late:
@@ -209,7 +210,9 @@ class CheckRunner:
                 result, entry.pause = await self._run_check(name, target)
             if gate in {WebhookType.PRE_ROLLOUT, WebhookType.ROLLOUT}:  # their failures add up to a rollback
                 result = entry.count_once(result, asyncio.get_running_loop().time())
-            entry.result, entry.at, entry.late = result, self._clock.now(), entry.missed
+            entry.result = result
+            entry.at = self._clock.now()
+            entry.late = entry.missed
         finally:
             entry.ended = asyncio.get_running_loop().time()
             entry.task = None

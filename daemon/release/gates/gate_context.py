@@ -202,7 +202,7 @@ class GateContext:
         uses_gates = is_asked and not (canary.skips_gates or self._limits.are_assumed)
         if not uses_gates or profile is None or record is None or weight is None or record.is_ended:
             return None
-        soak = stages.find_served_soak(canary, profile, record, weight, self._clock.now())
+        soak = stages.find_served_soak(canary, profile, record=record, weight=weight, now=self._clock.now())
         if soak is None:
             return None
         return {
@@ -232,7 +232,16 @@ class GateContext:
         run = max(1, record.attempt) if record is not None else 1
         is_replaced = workload is None or workload.template_hash != template
         version = record.version if record is not None and is_replaced else self._store.version_label(workload)
-        return CheckTarget(canary, template, images, weight, run, window, version, self._find_own_service(canary))
+        return CheckTarget(
+            canary,
+            template_hash=template,
+            images=images,
+            weight=weight,
+            attempt=run,
+            window=window,
+            version=version,
+            own_service=self._find_own_service(canary),
+        )
 
     def now(self) -> datetime.datetime:
         return self._clock.now()

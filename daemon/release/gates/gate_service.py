@@ -116,7 +116,7 @@ class GateService:
         # The stage driver asks both first gates itself, so that it counts the failures of each.
         ask = self._ask_gate if webhook_type in ACCEPTANCE_GATES else self._evaluate
         answer = await ask(webhook_type, canary)
-        hook = FlaggerWebhook(webhook_type, canary.ref, canary.phase.value, "", {})
+        hook = FlaggerWebhook(type=webhook_type, canary=canary.ref, phase=canary.phase.value, checksum="", metadata={})
         self._observer.gate_answered(hook, answer.decision, opened=answer.opened)
         return answer
 

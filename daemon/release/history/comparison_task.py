@@ -138,8 +138,24 @@ class ComparisonTask(Task):
 
 def _begin(record: CanaryRevision, totals: Totals, now: float) -> _Recording:
     if (stored := read_comparison(record)) is not None:
-        return _Recording(record, stored, totals, totals, stored.course, round(now), now)
+        return _Recording(
+            record,
+            earlier=stored,
+            first=totals,
+            last=totals,
+            course=stored.course,
+            sampled_at=round(now),
+            written_at=now,
+        )
     nothing = NO_COUNTERS, NO_COUNTERS
     raised_at = next((one.since.timestamp() for one in record.weights if one.weight), now)
     since = math.floor(max(raised_at, now - WRITE_SECONDS))
-    return _Recording(record, StoredComparison(record.attempt), nothing, nothing, (), since, -math.inf)
+    return _Recording(
+        record,
+        earlier=StoredComparison(record.attempt),
+        first=nothing,
+        last=nothing,
+        course=(),
+        sampled_at=since,
+        written_at=-math.inf,
+    )

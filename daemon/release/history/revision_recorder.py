@@ -438,7 +438,9 @@ class TimelineObserver(Observer):
             if canary is None or not needs_sign(canary, self._store.revisions(hook.canary), now):
                 return
         entry = TimelineEntry(now, EntryKind.HOOK, f"{hook.type} {code} {decision.reason}", text)
-        gate = GateRecord(hook.type.value, opened, decision.reason.value, decision.detail, now)
+        gate = GateRecord(
+            hook=hook.type.value, opened=opened, reason=decision.reason.value, detail=decision.detail, at=now
+        )
         gates = (gate,) if hook.type not in {WebhookType.ROLLBACK, WebhookType.POST_ROLLOUT} else ()
         entries = PendingEntries(entries=(entry,), gates=gates)
         self._revision_recorder.add_entries(hook.canary, self._find_template(hook), entries)
@@ -471,8 +473,12 @@ class TimelineObserver(Observer):
         self._add_entry(after.canary, entry)
 
     def drift_corrected(
-        self, canary: CanaryRef, route: RouteStatus, by: WeightDrift | None = None, times: int = 1  # noqa: ARG002
-    ) -> None:  # fmt: skip
+        self,
+        canary: CanaryRef,
+        route: RouteStatus,
+        by: WeightDrift | None = None,
+        times: int = 1,  # noqa: ARG002
+    ) -> None:
         writer = route.writers[0] if route.writers else "an unknown client"
         writer = f"{by.owner} ({writer})" if by is not None else writer
         text = f"{writer} raised {route.ref} to {route.weight:g}%, and Pullback set it to 0 again"
@@ -487,13 +493,27 @@ class TimelineObserver(Observer):
 
     def requests_compared(self, canary: CanaryRef, result: CheckResult) -> None:
         verdict = result.verdict if isinstance(result, VerdictResult) else None
-        check = CheckRecord(DETECTION_GATE, "requests", result.state, result.detail, self._clock.now(), verdict)
+        check = CheckRecord(
+            gate=DETECTION_GATE,
+            name="requests",
+            state=result.state,
+            detail=result.detail,
+            at=self._clock.now(),
+            stored_verdict=verdict,
+        )
         self._revision_recorder.add_entries(canary, CURRENT_REVISION, PendingEntries(checks=(check,)))
 
     def rollback_judged(self, canary: CanaryRef, template: str, memory: ReleaseMemory) -> None:
         verdict = CanaryVerdict(VerdictState.UNKNOWN, memory=memory)
         detail = "the whole service, compared with its requests before the release"
-        check = CheckRecord(AFTER_ROLLBACK_GATE, "requests", CheckState.UNDECIDED, detail, self._clock.now(), verdict)
+        check = CheckRecord(
+            gate=AFTER_ROLLBACK_GATE,
+            name="requests",
+            state=CheckState.UNDECIDED,
+            detail=detail,
+            at=self._clock.now(),
+            stored_verdict=verdict,
+        )
         self._revision_recorder.add_entries(canary, template, PendingEntries(checks=(check,)))
 
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
@@ -505,7 +525,7 @@ class TimelineObserver(Observer):
         now = status.finished_at or self._clock.now()
         if result is None:
             return
-        check = CheckRecord(gate, status.name, result.state, result.detail, now)
+        check = CheckRecord(gate, status.name, state=result.state, detail=result.detail, at=now)
         text = f"{status.name} {result.state}: {result.detail}"
         entry = TimelineEntry(now, EntryKind.CHECK, f"{gate} {status.name} {result.state}", text)
         entries = PendingEntries(entries=(entry,), checks=(check,), digests=result.images)

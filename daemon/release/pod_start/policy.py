@@ -207,7 +207,7 @@ def update(stored: PodStart | None, finding: Finding, now: datetime.datetime, re
     """Equal to ``stored`` unless there is news, because each change is a write."""
     quote = quote_line(redact(finding.quote[:_MAX_MESSAGE_LENGTH]), _MAX_QUOTE_LENGTH)
     detail = quote_line(finding.clause, _MAX_CLAUSE_LENGTH) + (f": {quote}" if quote else "")
-    start = PodStart(finding.cause, now, detail, finding.pod_name, finding.container)
+    start = PodStart(finding.cause, since=now, detail=detail, pod=finding.pod_name, container=finding.container)
     if stored is None:
         return start
     if finding.cause is StartCause.UNKNOWN and stored.is_fault:

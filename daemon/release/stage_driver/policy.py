@@ -374,7 +374,7 @@ def plan_finish(state: FinishInput) -> FinishStep:
     if record is None:
         return Wait("the revision has no record yet")
     if record.finish is not None:
-        return _plan_completion(state, record, record.finish, workload, stable)
+        return _plan_completion(state, record, finish=record.finish, workload=workload, stable=stable)
     if not is_same_weight(state.weight, FULL_PERCENT) and not revisions.has_reached_full(record):
         return Wait(f"the canary has {state.weight:g}% of the requests, and a release ends at 100%")
     if not has_taken_over(canary, workload, stable, record):

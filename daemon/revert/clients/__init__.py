@@ -64,9 +64,11 @@ class KubernetesRevertClient:
         if resource == DEPLOYMENTS:
             operations += hand_over.plan_last_applied(document, {"spec": {"template": {"spec": restored["spec"]}}})
         actor = self._find_actor(canary)
-        written = await self._client.patch(actor, resource, metadata["namespace"], metadata["name"], operations)
+        written = await self._client.patch(
+            actor, resource, namespace=metadata["namespace"], name=metadata["name"], operations=operations
+        )
         appliers = hand_over.find_appliers(document, "spec", "template", "spec")
-        await hand_over.to_appliers(self._client, actor, resource, written, appliers)
+        await hand_over.to_appliers(self._client, actor, resource=resource, written=written, appliers=appliers)
 
     async def scale_target(self, canary: Canary, workload: Workload, replicas: int) -> None:
         await deployments.scale(self._client, canary.ref, workload, replicas)
@@ -100,9 +102,11 @@ class KubernetesRevertClient:
         if not same_images:
             raise errors.Rejected(f"{name} has no earlier version with {', '.join(images)}")
         template = (same_version or same_images)[-1]
-        await primary.copy_config_maps(self._client, self._find_actor(canary), canary, wanted, template)
+        await primary.copy_config_maps(
+            self._client, actor=self._find_actor(canary), canary=canary, target=wanted, template=template
+        )
         operations = _replace_template(current, (template.restart(restart_at) if restart_at else template).document)
-        await self._patch(canary, DEPLOYMENTS, namespace, name, operations)
+        await self._patch(canary, resource=DEPLOYMENTS, namespace=namespace, name=name, operations=operations)
 
     async def promote_to_stable(
         self, canary: Canary, expected_template_hash: str, seen_template_hash: str
@@ -129,15 +133,23 @@ class KubernetesRevertClient:
         replicas = source["spec"].get("replicas", 1)
         if stable["spec"].get("replicas", 1) < replicas:
             operations.append(PatchOperation("add", "/spec/replicas", replicas))
-        await self._patch(canary, DEPLOYMENTS, namespace, name, operations)
+        await self._patch(canary, resource=DEPLOYMENTS, namespace=namespace, name=name, operations=operations)
         return tuple(_find_added(current, template, "template"))
 
     async def _patch(
         self, canary: Canary, resource: Resource, namespace: str, name: str, operations: Sequence[PatchOperation]
     ) -> None:
         """Patches an object, then gives up the ownership of its fields: the next deployment changes them again."""
-        document = await self._client.patch(self._find_actor(canary), resource, namespace, name, operations)
-        await release_own_fields(self._client, self._find_actor(canary), resource, CanaryRef(namespace, name), document)
+        document = await self._client.patch(
+            actor=self._find_actor(canary), resource=resource, namespace=namespace, name=name, operations=operations
+        )
+        await release_own_fields(
+            self._client,
+            actor=self._find_actor(canary),
+            resource=resource,
+            ref=CanaryRef(namespace, name),
+            document=document,
+        )
 
     # ConfigMaps
 

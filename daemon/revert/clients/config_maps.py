@@ -43,7 +43,15 @@ async def find_obstacles(
     async def check_permission(name: str) -> str:
         verb, named = ("create", "") if config_maps[name].digest == ABSENT else ("patch", name)
         try:
-            may_write = await is_allowed(client, actor, verb, "", CONFIG_MAPS.plural, canary.workload_namespace, named)
+            may_write = await is_allowed(
+                client,
+                actor,
+                verb=verb,
+                group="",
+                resource=CONFIG_MAPS.plural,
+                namespace=canary.workload_namespace,
+                name=named,
+            )
         except errors.ExternalError:
             return ""  # the write itself shows it
         return "" if may_write else f"you lack the permission to {verb} it"
@@ -151,7 +159,9 @@ async def write(client: KubernetesClient, actor: Actor, workload: Mapping[str, A
             *(PatchOperation("add", f"/{section}", values) for section, values in restored.items()),
             *hand_over.plan_last_applied(live.document, restored),
         ]
-        written = await client.patch(actor, CONFIG_MAPS, namespace, change.name, operations)
+        written = await client.patch(
+            actor, resource=CONFIG_MAPS, namespace=namespace, name=change.name, operations=operations
+        )
         appliers = hand_over.find_appliers(live.document, sections[0]) or hand_over.find_appliers(live.document)
-    await hand_over.to_appliers(client, actor, CONFIG_MAPS, written, appliers)
+    await hand_over.to_appliers(client, actor, resource=CONFIG_MAPS, written=written, appliers=appliers)
     return False

@@ -36,4 +36,10 @@ async def copy_config_maps(
             if not actor.is_user:
                 raise errors.Rejected(f"only Flagger or a person copies ConfigMap {name}")
             operation = PatchOperation("add", "/data", original.get("data") or {})
-            await client.patch(actor, CONFIG_MAPS, canary.workload_namespace, name + _SUFFIX, [operation])
+            await client.patch(
+                actor,
+                resource=CONFIG_MAPS,
+                namespace=canary.workload_namespace,
+                name=name + _SUFFIX,
+                operations=[operation],
+            )

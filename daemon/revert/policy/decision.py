@@ -184,4 +184,4 @@ class _Revert:
         return self._ask(f"{log.serving.name} has its configuration back, but fails too") if fails_again else idle
 
     def _ask(self, doubt: str, *meant: Entry) -> Refusal:
-        return Refusal(choices.explain(self.facts, self.log, self.progress, doubt, meant))
+        return Refusal(choices.explain(self.facts, self.log, progress=self.progress, doubt=doubt, meant=meant))

@@ -77,17 +77,31 @@ def of_template(template: PodTemplate, revision: str = "", *, is_undo: bool = Fa
 
 def describe_workload(workload: Workload) -> PodTemplate:
     """For a comparison. It has no document that a revert could write."""
-    return PodTemplate("", 0, workload.template_hash, workload.all_images, {}, content_hash=workload.content_hash)
+    return PodTemplate(
+        replica_set="",
+        number=0,
+        template_hash=workload.template_hash,
+        images=workload.all_images,
+        document={},
+        content_hash=workload.content_hash,
+    )
 
 
 def describe_dropped(known: PodTemplate | RecordedVersion, images: tuple[str, ...]) -> PodTemplate:
     """For a comparison with a template that a revert cannot write, or must not choose."""
-    return PodTemplate("", 0, known.template_hash, images, {}, content_hash=known.content_hash)
+    return PodTemplate(
+        replica_set="",
+        number=0,
+        template_hash=known.template_hash,
+        images=images,
+        document={},
+        content_hash=known.content_hash,
+    )
 
 
 def describe_unknown(*names: str) -> PodTemplate:
     """Of a version of which only its images or another name are left. It equals no known one."""
-    return PodTemplate("", 0, "", names, {})
+    return PodTemplate(replica_set="", number=0, template_hash="", images=names, document={})
 
 
 NO_ENTRY = of_template(describe_unknown("the previous version"))

@@ -119,7 +119,15 @@ def catch_up(
         stable = state.workload
     # Only the leader lets time pass, because the clock of a laptop can be wrong.
     now = max(recorded.recorded_at for recorded in history.versions)
-    observed = Observation(now, canary, workload, stable, facts.is_rolled_back, config_maps, copies)
+    observed = Observation(
+        now,
+        canary,
+        workload=workload,
+        stable=stable,
+        is_rolled_back=facts.is_rolled_back,
+        config_maps=config_maps,
+        copies=copies,
+    )
     update = HistoryUpdate(history, observed)
     update.run()
     deployed = update.find_deployed()

@@ -104,7 +104,9 @@ class ConfigurationTask(Task):
             return None
         active = (record for record in self._store.revision_rollbacks(canary) if record.is_active)
         is_rolled_back = any(record.timeline.zeroed_at for record in active)
-        return Observation(self._clock.now(), canary, workload, stable, is_rolled_back)
+        return Observation(
+            now=self._clock.now(), canary=canary, workload=workload, stable=stable, is_rolled_back=is_rolled_back
+        )
 
     async def _read_template(self, canary: Canary, known: Sequence[PodTemplate]) -> Sequence[PodTemplate]:
         """That of a Rollout's revision. One read is enough, because a ReplicaSet keeps its template."""
@@ -218,7 +220,15 @@ def _choose_interval(update: HistoryUpdate) -> datetime.timedelta:
 def _plan_record(canary: Canary, earlier: Iterable[CanaryRevision]) -> NewRevision:
     label = f"{CONFIGURATION_PREFIX}{max((old.generation for old in earlier), default=0) + 1}"
     name = shorten_name(canary.ref.name, f"-{label}")
-    return NewRevision(canary.ref.namespace, name, canary.ref, canary.owner_uid, label, (), canary.object_kind)
+    return NewRevision(
+        canary.ref.namespace,
+        name,
+        canary=canary.ref,
+        canary_uid=canary.owner_uid,
+        template_hash=label,
+        images=(),
+        canary_kind=canary.object_kind,
+    )
 
 
 def _name_copy(owner: CanaryRevision, digest: str) -> str:

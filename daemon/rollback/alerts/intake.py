@@ -232,7 +232,18 @@ class AlertIntake:
             return self._ignore(alert, source, Reason.POLICY_IGNORES, refusal)
         answer = asyncio.get_running_loop().create_future()
         evidence = match.as_evidence(is_current=source is AlertSource.POLL)
-        return self._submit(PendingAlert(alert, rule, match.ref, received_at, answer, source, match.detail, evidence))
+        return self._submit(
+            PendingAlert(
+                alert,
+                rule,
+                canary=match.ref,
+                received_at=received_at,
+                answer=answer,
+                source=source,
+                matched_by=match.detail,
+                evidence=evidence,
+            )
+        )
 
     def _submit(self, pending: PendingAlert) -> AlertAnswer | PendingAlert:
         alert = pending.alert
@@ -264,7 +275,9 @@ class AlertIntake:
         if match.ref is None:
             return
         snapshot = self._snapshots.observe(match.ref)
-        decision = evaluation.evaluate_alert(snapshot, alert, rule, self._labels, match.as_evidence(is_current=True))
+        decision = evaluation.evaluate_alert(
+            snapshot, alert, rule=rule, labels=self._labels, evidence=match.as_evidence(is_current=True)
+        )
         if decision.verdict is not Verdict.IGNORE:
             left_out = CorrelationResult(None, Reason.NAME_NOT_POLLED, remedy, candidates=(match.ref,))
             unrouted = dataclasses.replace(alert, is_unrouted=True)
@@ -276,7 +289,11 @@ class AlertIntake:
         candidates = self._snapshots.find_candidates(match)
         is_wanted = not all(self._check_given(alert, ref) for ref in candidates)
         if is_wanted and self._cache.is_kind_current(CANARIES.kind, match.namespace):
-            self._observer.alert_missed(missed_alerts.build(alert, str(match.reason), match.detail, candidates, now))
+            self._observer.alert_missed(
+                missed_alerts.build(
+                    alert, reason=str(match.reason), detail=match.detail, candidates=candidates, now=now
+                )
+            )
 
     def _report_end(self, alert: Alert) -> None:
         """Also reaches a canary that is no longer active, whose incident lasts until then."""

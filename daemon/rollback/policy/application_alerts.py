@@ -84,4 +84,6 @@ def is_noted(canary: Canary, alert: Alert) -> bool:
 
 
 def build_note(alert: Alert) -> AlertPause:
-    return AlertPause(alert.fingerprint, alert.starts_at, NO_REVISION, alert.name, alert.suppression)
+    return AlertPause(
+        alert.fingerprint, alert.starts_at, revision=NO_REVISION, alertname=alert.name, suppression=alert.suppression
+    )

@@ -23,7 +23,7 @@ def evaluate_alert(
 
     Alerts can arrive in any order and more than once. The order does not change whether a rollback starts.
     """
-    decision = _evaluate_by_rule(snapshot, alert, rule, labels, evidence)
+    decision = _evaluate_by_rule(snapshot, alert, rule=rule, labels=labels, evidence=evidence)
     if alert.suppression:
         decision = suppressed_alerts.soften(snapshot, alert, rule, decision)
     elif decision.reason is Reason.ALERT_FIRES and own_pods.is_answered_by_strike(snapshot, alert):
@@ -107,7 +107,14 @@ def build_pause(canary: Canary, alert: Alert, decision: Decision) -> AlertPause:
     revision = canary.revision if is_for_one_revision else ANY_REVISION
     # An inhibited warning holds like any other.
     suppression = "" if decision.reason is Reason.ALERT_PAUSES else alert.suppression
-    return AlertPause(alert.fingerprint, alert.starts_at, revision, alert.name, suppression, summary=alert.summary)
+    return AlertPause(
+        alert.fingerprint,
+        alert.starts_at,
+        revision=revision,
+        alertname=alert.name,
+        suppression=suppression,
+        summary=alert.summary,
+    )
 
 
 def build_lasting_pause(

@@ -27,9 +27,10 @@ def check_way_back(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEviden
     if _concerns_canary_pods(snapshot, evidence) and preconditions.check_alert_start(snapshot, alert) is None:
         return None
     return Decision(
-        Verdict.IGNORE, Reason.REVERT_IN_PROGRESS,
+        Verdict.IGNORE,
+        Reason.REVERT_IN_PROGRESS,
         f"{canary.ref} returns to its last good version, and {alert.name} is no evidence about its pods",
-    )  # fmt: skip
+    )
 
 
 def check_has_run(snapshot: CanarySnapshot) -> Decision | None:
@@ -97,9 +98,10 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
         is_earlier = succession.is_for_other_release(record, canary)
         if is_earlier and zeroed_at and not record.dry_run and zeroed_at < alert.began_at < zeroed_at + window:
             return Decision(
-                Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
+                Verdict.IGNORE,
+                Reason.ALERT_OLDER_THAN_REVISION,
                 f"firing since {alert.starts_at.isoformat()}, shortly after Rollback {record.name}, {why}",
-            )  # fmt: skip
+            )
     return None
 
 
@@ -121,9 +123,10 @@ def check_doubt(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence)
     if has_drained and not snapshot.receives_no_traffic:
         return None
     return Decision(
-        Verdict.IGNORE, Reason.AMBIGUOUS,
+        Verdict.IGNORE,
+        Reason.AMBIGUOUS,
         f"it can be about {other.canary}, which had requests until its rollback at {other.zeroed_at:%H:%M:%SZ}",
-    )  # fmt: skip
+    )
 
 
 def is_answered_by_strike(snapshot: CanarySnapshot, alert: Alert) -> bool:

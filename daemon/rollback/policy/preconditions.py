@@ -43,9 +43,10 @@ def check_drill_canary(snapshot: CanarySnapshot, alert: Alert) -> Decision | Non
     if canary is None or canary.is_drill or alert.is_dry_run:
         return None
     return Decision(
-        Verdict.IGNORE, Reason.DRILL_ON_REAL_CANARY,
+        Verdict.IGNORE,
+        Reason.DRILL_ON_REAL_CANARY,
         f"no drill created {canary.ref}, and the drill does not use --canary",
-    )  # fmt: skip
+    )
 
 
 def check_alert_start(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
@@ -63,10 +64,11 @@ def check_alert_start(snapshot: CanarySnapshot, alert: Alert) -> Decision | None
     started_at = max([canary.analysis_started_at, *(time for time in ended if time is not None)])
     if started_at - alert.began_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
         return Decision(
-            Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
+            Verdict.IGNORE,
+            Reason.ALERT_OLDER_THAN_REVISION,
             f"firing since {alert.starts_at.isoformat()}, but revision {canary.revision} is under analysis "
             f"only since {started_at.isoformat()}",
-        )  # fmt: skip
+        )
     return None
 
 
@@ -79,7 +81,9 @@ def check_alert_version(snapshot: CanarySnapshot, alert: Alert, labels: LabelNam
     is_baking = snapshot.promotion.bake_ends_at is not None
     if stable is not None and (stable.labels or stable.images) and not is_baking:
         others = versions.workload_versions(stable, labels) | snapshot.earlier_versions
-    other = versions.find_other_version(alert, snapshot.canary, snapshot.workload, labels, others)
+    other = versions.find_other_version(
+        alert, snapshot.canary, workload=snapshot.workload, labels=labels, others=others
+    )
     if other and is_baking and stable and stable.has_images_of(snapshot.workload):
         # The stable pods keep their earlier version label if a subset selects them by it.
         other = versions.find_other_version(alert, snapshot.canary, stable, labels) and other
@@ -99,9 +103,10 @@ def check_alert_not_handled(snapshot: CanarySnapshot, alert: Alert) -> Decision 
             continue
         if (record.alert.fingerprint, record.alert.starts_at) == alert.key:
             return Decision(
-                Verdict.IGNORE, Reason.ALREADY_HANDLED,
+                Verdict.IGNORE,
+                Reason.ALREADY_HANDLED,
                 f"the same alert led to Rollback {record.name}, which is {record.phase}",
-            )  # fmt: skip
+            )
     return None
 
 
@@ -115,9 +120,10 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
     started_at = snapshot.promotion.bake_started_at or canary.analysis_started_at
     if started_at - alert.began_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
         return Decision(
-            Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION,
+            Verdict.IGNORE,
+            Reason.ALERT_OLDER_THAN_REVISION,
             f"firing since {alert.starts_at.isoformat()}, before the promotion began at {started_at.isoformat()}",
-        )  # fmt: skip
+        )
     records = (one for one in snapshot.records if one.revision == canary.revision and not one.is_drill)
     escalated = [
         one for one in records if _has_reported(one, promoted_at, snapshot.promotion.released_at or started_at)
@@ -128,10 +134,11 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
         detail = f"firing since {alert.starts_at.isoformat()}, before the requests of revision {canary.revision}"
         return Decision(Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION, detail)
     return Decision(
-        Verdict.ESCALATE, Reason.ALERT_AFTER_PROMOTION,
+        Verdict.ESCALATE,
+        Reason.ALERT_AFTER_PROMOTION,
         f"{alert.name} fires for a revision promoted at {promoted_at:%H:%M:%SZ}, whose traffic cannot be removed; "
         f"{_advise_revert(snapshot)}",
-    )  # fmt: skip
+    )
 
 
 def _has_reported(record: Rollback, promoted_at: datetime.datetime, released_at: datetime.datetime) -> bool:
@@ -215,9 +222,10 @@ def check_no_revert(snapshot: CanarySnapshot) -> Decision | None:
     if canary is None or workload is None or workload.revert is None or not revisions.is_under_way(canary, workload):
         return None
     return Decision(
-        Verdict.IGNORE, Reason.REVERT_IN_PROGRESS,
+        Verdict.IGNORE,
+        Reason.REVERT_IN_PROGRESS,
         f"{workload.revert.by} reverts {canary.ref} since {workload.revert.at:%H:%M:%SZ}",
-    )  # fmt: skip
+    )
 
 
 def check_no_promotion(snapshot: CanarySnapshot) -> Decision | None:
@@ -227,22 +235,25 @@ def check_no_promotion(snapshot: CanarySnapshot) -> Decision | None:
         return None
     if canary.phase in PRIMARY_CHANGING:
         return Decision(
-            Verdict.ESCALATE, Reason.PROMOTION_IN_PROGRESS,
+            Verdict.ESCALATE,
+            Reason.PROMOTION_IN_PROGRESS,
             f"phase {canary.phase}: the stable version already has the new template, so no traffic is moved; "
             f"{_advise_revert(snapshot)}",
-        )  # fmt: skip
+        )
     if canary.promotion_failed:
         return Decision(
-            Verdict.ESCALATE, Reason.PROMOTION_FAILED,
+            Verdict.ESCALATE,
+            Reason.PROMOTION_FAILED,
             "phase Failed with the canary at 100%: the promotion failed and the stable version has the new template, "
             f"so no traffic is moved; {_advise_revert(snapshot)}",
-        )  # fmt: skip
+        )
     if snapshot.promotion.is_finishing and not snapshot.routes_at_zero and not snapshot.has_recorded_zero:
         return Decision(
-            Verdict.ESCALATE, Reason.PROMOTION_IN_PROGRESS,
+            Verdict.ESCALATE,
+            Reason.PROMOTION_IN_PROGRESS,
             f"the stable Deployment {canary.stable_workload} takes over this version, so no traffic is moved; "
             f"{_advise_revert(snapshot)}",
-        )  # fmt: skip
+        )
     return None
 
 
@@ -264,10 +275,11 @@ def check_stable_ready(snapshot: CanarySnapshot) -> Decision | None:
         return Decision(Verdict.ESCALATE, Reason.STABLE_NOT_READY, detail)
     kind = "Deployment" if canary.own_stable_workload is None else "ReplicaSet"
     return Decision(
-        Verdict.ESCALATE, Reason.STABLE_NOT_READY,
+        Verdict.ESCALATE,
+        Reason.STABLE_NOT_READY,
         f"{stable.ready_replicas} of {stable.replicas} pods of the stable {kind} {stable.name} are ready, so no "
         f"traffic is moved there; to repair it: {controller_of(canary).commands(canary).inspect_stable}",
-    )  # fmt: skip
+    )
 
 
 def _advise_revert(snapshot: CanarySnapshot) -> str:
@@ -295,10 +307,10 @@ def check_not_promoted(snapshot: CanarySnapshot) -> Decision | None:
     if canary.phase not in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED} and snapshot.promotion.bake_ends_at is None:
         return None
     return Decision(
-        Verdict.IGNORE, Reason.REVISION_PROMOTED,
-        f"phase {canary.phase}: revision {canary.revision} is the stable version now; "
-        f"{_advise_revert(snapshot)}",
-    )  # fmt: skip
+        Verdict.IGNORE,
+        Reason.REVISION_PROMOTED,
+        f"phase {canary.phase}: revision {canary.revision} is the stable version now; {_advise_revert(snapshot)}",
+    )
 
 
 # -- the rollback
@@ -313,9 +325,10 @@ def check_not_rolling_back(snapshot: CanarySnapshot) -> Decision | None:
     if request.revision != canary.revision and not succession.awaits_pods(snapshot):
         return None
     return Decision(
-        Verdict.ROLL_BACK, Reason.ALREADY_ROLLING_BACK,
+        Verdict.ROLL_BACK,
+        Reason.ALREADY_ROLLING_BACK,
         f"Rollback {request.record_name} of revision {request.revision} is active",
-    )  # fmt: skip
+    )
 
 
 def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:
@@ -333,9 +346,10 @@ def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:
     if not canary.revision and not canary.has_controller:
         return None  # the workload is unknown, which does not mean that it is new (invariant 8)
     return Decision(
-        Verdict.IGNORE, Reason.NEW_REVISION_BEGAN,
+        Verdict.IGNORE,
+        Reason.NEW_REVISION_BEGAN,
         f"revision {canary.revision} is being rolled out, this rollback was for {request.revision}",
-    )  # fmt: skip
+    )
 
 
 def check_not_released(snapshot: CanarySnapshot) -> Decision | None:
@@ -386,10 +400,11 @@ def check_write_accepted(snapshot: CanarySnapshot) -> Decision | None:
     if snapshot.drift.delay and (raised or needs_abort):
         changes = (f"{next(iter(route.writers), 'another client')} raises {route.ref}" for route in raised)
         return Decision(
-            Verdict.ESCALATE, Reason.WRITE_REJECTED,
+            Verdict.ESCALATE,
+            Reason.WRITE_REJECTED,
             f"{'; '.join(changes) or 'another client undoes the abort'} again after each write of Pullback, so the "
             "canary gets requests; Pullback now writes once per second; stop that client",
-        )  # fmt: skip
+        )
     if not snapshot.writes.refused or snapshot.receives_no_traffic:
         return None
     fallback = f"; fallback: {snapshot.writes.fallback}" if snapshot.writes.fallback else ""
@@ -405,10 +420,11 @@ def check_deadline(snapshot: CanarySnapshot) -> Decision | None:
     if seconds < snapshot.limits.deadline:
         return None
     return Decision(
-        Verdict.ESCALATE, Reason.DEADLINE_EXCEEDED,
+        Verdict.ESCALATE,
+        Reason.DEADLINE_EXCEEDED,
         f"0% is not proved after {seconds:.0f} s (deadline {snapshot.limits.deadline:.0f} s): "
         + _describe_missing_proof(snapshot),
-    )  # fmt: skip
+    )
 
 
 def _describe_missing_proof(snapshot: CanarySnapshot) -> str:

@@ -67,7 +67,7 @@ def build_status_patch(
         message = f"a route cannot be written ({snapshot.writes.refused}); {snapshot.writes.fallback}"
         progress.add_condition(ConditionType.FALLBACK_APPLIED, Reason.WRITE_REJECTED, message)
     if is_zero_required(request, decision) or decision.reason is Reason.FAILURE_ACCEPTED:
-        _add_zero(progress, snapshot, request, record, decision)
+        _add_zero(progress, snapshot, request=request, record=record, decision=decision)
     if decision.reason is Reason.ROLLBACK_ACTIVE and calm_delay(snapshot) == 0:
         progress.phase = RollbackPhase.PROVED
         progress.message = "the canary stays at 0% again"
@@ -213,8 +213,11 @@ def _describe_end(snapshot: CanarySnapshot, decision: Decision) -> str:
     if decision.reason is not Reason.DRY_RUN:
         return f"{decision.reason}: {decision.detail}"
     patches = list_zero_patches(snapshot.routes)
-    changes = [f"{change.route} {change.path}: {change.before:g}% -> {change.after:g}%"
-               for patch in patches for change in patch.changes]  # fmt: skip
+    changes = [
+        f"{change.route} {change.path}: {change.before:g}% -> {change.after:g}%"
+        for patch in patches
+        for change in patch.changes
+    ]
     return "dry run; would write " + ("; ".join(changes) if changes else "nothing, the routes are at 0")
 
 

@@ -65,7 +65,9 @@ def is_replaced(
 
 def is_replaced_in(snapshot: CanarySnapshot, rollback: AnyRollback) -> bool:
     tolerance = snapshot.limits.clock_tolerance
-    return is_replaced(rollback, snapshot.canary, snapshot.workload, snapshot.stable_workload, tolerance)
+    return is_replaced(
+        rollback, snapshot.canary, workload=snapshot.workload, stable=snapshot.stable_workload, tolerance=tolerance
+    )
 
 
 # -- without a controller
@@ -138,7 +140,11 @@ def plan_weight_request(snapshot: CanarySnapshot) -> tuple[RequestWeight, ...]:
     if rules == known:
         return ()
     by = next(iter(raised[0].writers), "a deployment")
-    return (RequestWeight(canary.ref, canary.revision, max(rules.values()), by, tuple(rules.items())),)
+    return (
+        RequestWeight(
+            canary=canary.ref, revision=canary.revision, weight=max(rules.values()), by=by, rules=tuple(rules.items())
+        ),
+    )
 
 
 def _find_undone(snapshot: CanarySnapshot) -> tuple[RouteStatus, ...]:

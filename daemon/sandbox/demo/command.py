@@ -141,8 +141,12 @@ def _handle_signals() -> Iterator[None]:
 def _configure_logging(folder: Path) -> None:
     """Write the logs of this process to a file, because the terminal shows the progress."""
     folder.mkdir(parents=True, exist_ok=True)
-    logging.basicConfig(filename=folder / "demo.log", level=logging.WARNING, force=True,
-                        format="%(asctime)s %(levelname)s %(name)s: %(message)s")  # fmt: skip
+    logging.basicConfig(
+        filename=folder / "demo.log",
+        level=logging.WARNING,
+        force=True,
+        format="%(asctime)s %(levelname)s %(name)s: %(message)s",
+    )
 
 
 async def _binaries(console: Console) -> AlertingBinaries:
@@ -155,9 +159,11 @@ async def _binaries(console: Console) -> AlertingBinaries:
 def _add_detection(profile: LoadProfile) -> LoadProfile:
     """Let Pullback find the errors itself. Scrapes are less frequent, so that the alert fires later."""
     return replace(
-        profile, detection="act", requests_per_second=max(profile.requests_per_second, 200.0),
+        profile,
+        detection="act",
+        requests_per_second=max(profile.requests_per_second, 200.0),
         scrape_seconds=max(profile.scrape_seconds, 3.0),
-    )  # fmt: skip
+    )
 
 
 async def _run_scenario(console: Console, stack: Stack, result: DemoResult, error_share: float) -> None:

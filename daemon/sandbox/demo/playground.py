@@ -42,9 +42,17 @@ class Playground:
         elif word in _COMMANDS:
             environment = {name: value for name, value in {**os.environ, **isolated_environment()}.items() if value}
             process = await asyncio.create_subprocess_exec(
-                sys.executable, "-m", "daemon", word, f"{NAMESPACE}/{NAME}", *_COMMANDS[word],
-                "--config", self._stack.configuration, env=environment, stdin=asyncio.subprocess.DEVNULL,
-            )  # fmt: skip
+                sys.executable,
+                "-m",
+                "daemon",
+                word,
+                f"{NAMESPACE}/{NAME}",
+                *_COMMANDS[word],
+                "--config",
+                self._stack.configuration,
+                env=environment,
+                stdin=asyncio.subprocess.DEVNULL,
+            )
             await process.wait()
         else:
             self._report(HELP)

@@ -16,8 +16,8 @@ NEW = "v2"
 WEIGHT = 10
 """The canary weight in percent when the errors begin."""
 WORKLOADS = (
-    Workload(STABLE, NAMESPACE, STABLE, STABLE, OLD),
-    Workload(CANARY, NAMESPACE, NAME, CANARY, NEW),
+    Workload(cluster=STABLE, namespace=NAMESPACE, workload=STABLE, service=STABLE, version=OLD),
+    Workload(cluster=CANARY, namespace=NAMESPACE, workload=NAME, service=CANARY, version=NEW),
 )
 
 Json = dict[str, Any]
@@ -51,12 +51,14 @@ def pod(workload: Json, port: int, number: int = 0) -> Json:
         "apiVersion": "v1",
         "kind": "Pod",
         "metadata": {
-            "namespace": NAMESPACE, "name": f"{name}-{number}", "labels": labels,
+            "namespace": NAMESPACE,
+            "name": f"{name}-{number}",
+            "labels": labels,
             "annotations": {"prometheus.io/port": str(port), "prometheus.io/path": f"/metrics/{number}"},
         },
         "spec": {"containers": [{"name": NAME, "image": f"registry.example/{NAME}"}]},
         "status": {"phase": "Running", "podIP": "127.0.0.1", "conditions": [{"type": "Ready", "status": "True"}]},
-    }  # fmt: skip
+    }
 
 
 def canary(daemon_url: str, hook_secret: str) -> Json:

@@ -230,12 +230,22 @@ async def _start_network(
     token_file.write_text(token + "\n", "utf-8")
     token_file.chmod(0o600)
     return Stack(
-        folder=folder, load_profile=load_profile, api=api, kubeconfig=api.kubeconfig(folder / "kubeconfig"),
-        children=children, session=session, envoy=envoy, mesh=mesh,
+        folder=folder,
+        load_profile=load_profile,
+        api=api,
+        kubeconfig=api.kubeconfig(folder / "kubeconfig"),
+        children=children,
+        session=session,
+        envoy=envoy,
+        mesh=mesh,
         load=Load(envoy.url, NAME, load_profile.requests_per_second, max_seconds=MAX_LOAD_SECONDS),
-        stable_port=stable_port, canary_port=canary_port, token=token, token_file=token_file, daemon_url=f"http://127.0.0.1:{daemon_port}",
+        stable_port=stable_port,
+        canary_port=canary_port,
+        token=token,
+        token_file=token_file,
+        daemon_url=f"http://127.0.0.1:{daemon_port}",
         configuration=folder / "pullback.yaml",
-    )  # fmt: skip
+    )
 
 
 async def _release_canary(stack: Stack, report: Reporter) -> None:
@@ -259,14 +269,25 @@ async def _release_canary(stack: Stack, report: Reporter) -> None:
 
 async def _start_alerting(stack: Stack, binaries: AlertingBinaries) -> None:
     stack.alertmanager = await start_alertmanager(
-        stack.children, stack.session, binaries, folder=stack.folder, shipped_config=ROUTE,
-        webhook_url=f"{stack.daemon_url}/webhooks/alertmanager", credentials_file=stack.token_file,
-    )  # fmt: skip
+        stack.children,
+        stack.session,
+        binaries,
+        folder=stack.folder,
+        shipped_config=ROUTE,
+        webhook_url=f"{stack.daemon_url}/webhooks/alertmanager",
+        credentials_file=stack.token_file,
+    )
     stack.prometheus = await start_prometheus(
-        stack.children, stack.session, binaries, folder=stack.folder,
-        envoy_admin=f"127.0.0.1:{stack.envoy.admin_port}", workloads=shop.WORKLOADS, shipped_rules=RULES,
-        alertmanager=stack.alertmanager.address, scrape_seconds=stack.load_profile.scrape_seconds,
-    )  # fmt: skip
+        stack.children,
+        stack.session,
+        binaries,
+        folder=stack.folder,
+        envoy_admin=f"127.0.0.1:{stack.envoy.admin_port}",
+        workloads=shop.WORKLOADS,
+        shipped_rules=RULES,
+        alertmanager=stack.alertmanager.address,
+        scrape_seconds=stack.load_profile.scrape_seconds,
+    )
 
 
 def _configure(stack: Stack) -> None:

@@ -100,9 +100,13 @@ class ApiClient:
         data = None if body is None else json.dumps(body).encode()
         try:
             async with self._session.request(
-                method, self._url + path, params=query, data=data, ssl=self._ssl,
+                method,
+                self._url + path,
+                params=query,
+                data=data,
+                ssl=self._ssl,
                 headers={} if data is None else {"Content-Type": content_type},
-            ) as response:  # fmt: skip
+            ) as response:
                 raw = await response.read()
                 status = response.status
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
@@ -129,7 +133,7 @@ def object_path(group: str, version: str, namespace: str, plural: str, name: str
 
 
 def deployment_path(namespace: str, name: str = "") -> str:
-    return object_path("apps", "v1", namespace, "deployments", name)
+    return object_path(group="apps", version="v1", namespace=namespace, plural="deployments", name=name)
 
 
 def resource_version(body: Json) -> str:

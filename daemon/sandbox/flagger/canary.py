@@ -264,4 +264,4 @@ def canary_path(namespace: str | None, name: str = "") -> str:
     """Return the REST path of one Canary, of all in a namespace, or (with None) of all in the cluster."""
     if namespace is None:
         return f"/apis/{GROUP}/{VERSION}/canaries"
-    return object_path(GROUP, VERSION, namespace, "canaries", name)
+    return object_path(group=GROUP, version=VERSION, namespace=namespace, plural="canaries", name=name)

@@ -61,7 +61,9 @@ class Deployments:
             for field in source.keys() & _CONFIG_KINDS.keys():
                 kind = _CONFIG_KINDS[field]
                 name = source[field].get("name") or source[field]["secretName"]
-                found = await self._api.find(object_path("", "v1", canary.namespace, f"{kind}s", name))
+                found = await self._api.find(
+                    object_path(group="", version="v1", namespace=canary.namespace, plural=f"{kind}s", name=name)
+                )
                 if found is not None:
                     configs[f"{kind}/{name}"] = digest_data(found.get("data"))
         return configs
@@ -109,7 +111,12 @@ class Deployments:
         label, value = await self.selector(canary)
         port = int(canary.service.get("port", 80))
         for name, suffix in names.items():
-            if await self._api.find(object_path("", "v1", canary.namespace, "services", name)) is not None:
+            if (
+                await self._api.find(
+                    object_path(group="", version="v1", namespace=canary.namespace, plural="services", name=name)
+                )
+                is not None
+            ):
                 continue
             body = {
                 "apiVersion": "v1",

@@ -116,7 +116,9 @@ class IstioRouter:
             self._timeline.add(canary.key, VIRTUAL_SERVICE, virtual_service_text(stored))
 
     def _path(self, canary: Canary) -> str:
-        return object_path(GROUP, self._version, canary.namespace, "virtualservices", canary.apex)
+        return object_path(
+            group=GROUP, version=self._version, namespace=canary.namespace, plural="virtualservices", name=canary.apex
+        )
 
 
 def _full_name(canary: Canary) -> str:

@@ -119,9 +119,14 @@ class CanaryTick:
         if canary.phase == FAILED:
             weight = int(canary.status.get("canaryWeight", 0))
             await context.status_writer.sync(
-                canary, template, FAILED, weight=weight,
-                failed=canary.failed_checks, iterations=canary.iterations, configs=configs,
-            )  # fmt: skip
+                canary,
+                template,
+                FAILED,
+                weight=weight,
+                failed=canary.failed_checks,
+                iterations=canary.iterations,
+                configs=configs,
+            )
         return canary.has_new_revision(template, configs)
 
     async def _is_primary_ready(self) -> bool:

@@ -73,9 +73,13 @@ class StatusWriter:
 
         def change(status: Json, fresh: Canary) -> None:
             status.update(
-                phase=phase, canaryWeight=weight, failedChecks=failed, iterations=iterations,
-                lastAppliedSpec=revision, trackedConfigs=configs or {},
-            )  # fmt: skip
+                phase=phase,
+                canaryWeight=weight,
+                failedChecks=failed,
+                iterations=iterations,
+                lastAppliedSpec=revision,
+                trackedConfigs=configs or {},
+            )
             if phase == INITIALIZED:
                 status["lastPromotedSpec"] = revision
             self._set_condition(status, fresh, phase)

@@ -134,7 +134,7 @@ class WebhookClient:
     async def send_event(self, canary: Canary, message: str, kind: str = NORMAL) -> None:
         """Send an event to every event webhook, one after the other. As in Flagger, a slow webhook delays the tick."""
         for hook in canary.webhooks_of_type("event"):
-            body = event_payload(canary, hook, message, kind, self._now())
+            body = event_payload(canary, hook, message=message, kind=kind, at=self._now())
             try:
                 await self._call(canary, hook, body, message=message)
             except WebhookFailedError:

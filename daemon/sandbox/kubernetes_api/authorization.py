@@ -63,7 +63,10 @@ class Authorizer:
             return user
         if name.startswith(SERVICE_ACCOUNT):
             namespace, _, account = name.removeprefix(SERVICE_ACCOUNT).partition(":")
-            self.check(user, Access("impersonate", "", "serviceaccounts", namespace, account))
+            self.check(
+                user,
+                Access(verb="impersonate", group="", resource="serviceaccounts", namespace=namespace, name=account),
+            )
         else:
             self.check(user, Access("impersonate", "", "users", name=name))
         for group in groups:
@@ -177,7 +180,14 @@ def review(path: str, body: Any, user: User, authorizer: Authorizer, faults: Fau
 
 
 def _permission(access: Access, user: User, authorizer: Authorizer, faults: Faults) -> JsonObject:
-    if faults.denies(access.verb, access.resource, access.group, access.namespace, access.name, access.subresource):
+    if faults.denies(
+        access.verb,
+        access.resource,
+        group=access.group,
+        namespace=access.namespace,
+        name=access.name,
+        subresource=access.subresource,
+    ):
         return {"allowed": False, "reason": "denied by a sandbox fault"}
     permission = authorizer.review(user, access)
     return {"allowed": permission.allowed, **({"reason": permission.reason} if permission.reason else {})}

@@ -144,7 +144,16 @@ class Faults:
 
     def denies(self, verb: str, resource: str, group: str, namespace: str, name: str, subresource: str) -> bool:
         """Return whether an access review must deny this access, because a permanent fault with status 403 matches."""
-        call = Call("", "", verb, group, resource, namespace, name, subresource)
+        call = Call(
+            method="",
+            path="",
+            verb=verb,
+            group=group,
+            resource=resource,
+            namespace=namespace,
+            name=name,
+            subresource=subresource,
+        )
         return any(f.action == "status" and f.code == 403 and f.times is None and f.matches(call) for f in self)
 
     def cut_watches(self, resource: str | None = None) -> int:

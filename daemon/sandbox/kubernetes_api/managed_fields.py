@@ -87,7 +87,7 @@ def requested_entries(old: JsonObject, requested: object, *, subresource: bool) 
 
 def update_managed_fields(
     old: JsonObject | None, new: JsonObject, manager: FieldManager, entries: list[JsonObject] | None = None
-) -> list[JsonObject]:  # fmt: skip
+) -> list[JsonObject]:
     """Return the managedFields of ``new``: the writer owns the changed fields, and removed fields have no owner.
 
     ``entries`` are the entries before this write. The default is the entries of ``old``.

@@ -161,7 +161,9 @@ class ObjectWriter:
 
     def _scale(self, target: Target, old: StoredObject, value: JsonObject, options: WriteOptions) -> StoredObject:
         manager = FieldManager(options.manager, target.api_version, target.subresource)
-        return self._update(target, old, value, options, update_replicas_manager(old.value, value, manager))
+        return self._update(
+            target, old, value=value, options=options, managed=update_replicas_manager(old.value, value, manager)
+        )
 
     def _apply(self, target: Target, config: Any, options: WriteOptions) -> StoredObject:
         # An apply replaces each list of these as a whole. Other built-in kinds merge their lists by keys.
@@ -177,7 +179,7 @@ class ObjectWriter:
             created.value["metadata"]["managedFields"] = value["metadata"]["managedFields"]
             return created if options.dry_run else self._store(target, created.value)
         value = managed_fields.apply_configuration(old.value, config, manager, force=options.force)
-        return self._update(target, old, value, options, value["metadata"].get("managedFields"))
+        return self._update(target, old, value=value, options=options, managed=value["metadata"].get("managedFields"))
 
     def _patched(self, target: Target, current: JsonObject, content_type: str, patch: Any) -> JsonObject:
         if content_type == JSON_PATCH:

@@ -62,9 +62,9 @@ def _document(catalog: Catalog, group: str, version: str) -> JsonObject:
 
 def _paths(resource: Resource, version: str) -> JsonObject:
     base = _api_path(resource.group, version)
-    collection = f"{base}/namespaces/{{namespace}}/{resource.plural}" if resource.namespaced else (
-        f"{base}/{resource.plural}"
-    )  # fmt: skip
+    collection = (
+        f"{base}/namespaces/{{namespace}}/{resource.plural}" if resource.namespaced else (f"{base}/{resource.plural}")
+    )
     return {
         collection: {"post": _operation("post", resource, version)},
         f"{collection}/{{name}}": {verb: _operation(verb, resource, version) for verb in ("put", "patch")},

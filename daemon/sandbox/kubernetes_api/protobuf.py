@@ -22,19 +22,42 @@ _BYTES_MAP = "bytes"
 _SERVERS = "-"
 # Field numbers are from generated.proto of k8s.io/api and k8s.io/apimachinery.
 _TABLES: dict[str, dict[int, tuple[str, str]]] = {
-    "Unknown": {1: ("typeMeta", "TypeMeta"), 2: ("raw", "bytes of it"), 3: ("contentEncoding", _TEXT),
-                4: ("contentType", _TEXT)},
+    "Unknown": {
+        1: ("typeMeta", "TypeMeta"),
+        2: ("raw", "bytes of it"),
+        3: ("contentEncoding", _TEXT),
+        4: ("contentType", _TEXT),
+    },
     "TypeMeta": {1: ("apiVersion", _TEXT), 2: ("kind", _TEXT)},
-    "ObjectMeta": {1: ("name", _TEXT), 2: ("generateName", _TEXT), 3: ("namespace", _TEXT), 4: ("selfLink", _TEXT),
-                   5: ("uid", _TEXT), 6: ("resourceVersion", _TEXT), 7: ("generation", _NUMBER),
-                   8: ("creationTimestamp", _SERVERS), 11: ("labels", _TEXT_MAP), 12: ("annotations", _TEXT_MAP),
-                   14: ("finalizers", _TEXTS)},
-    "Secret": {1: ("metadata", "ObjectMeta"), 2: ("data", _BYTES_MAP), 3: ("type", _TEXT), 4: ("stringData", _TEXT_MAP),
-               5: ("immutable", _FLAG)},
-    "DeleteOptions": {1: ("gracePeriodSeconds", _NUMBER), 2: ("preconditions", "Preconditions"),
-                      3: ("orphanDependents", _FLAG), 4: ("propagationPolicy", _TEXT), 5: ("dryRun", _TEXTS)},
+    "ObjectMeta": {
+        1: ("name", _TEXT),
+        2: ("generateName", _TEXT),
+        3: ("namespace", _TEXT),
+        4: ("selfLink", _TEXT),
+        5: ("uid", _TEXT),
+        6: ("resourceVersion", _TEXT),
+        7: ("generation", _NUMBER),
+        8: ("creationTimestamp", _SERVERS),
+        11: ("labels", _TEXT_MAP),
+        12: ("annotations", _TEXT_MAP),
+        14: ("finalizers", _TEXTS),
+    },
+    "Secret": {
+        1: ("metadata", "ObjectMeta"),
+        2: ("data", _BYTES_MAP),
+        3: ("type", _TEXT),
+        4: ("stringData", _TEXT_MAP),
+        5: ("immutable", _FLAG),
+    },
+    "DeleteOptions": {
+        1: ("gracePeriodSeconds", _NUMBER),
+        2: ("preconditions", "Preconditions"),
+        3: ("orphanDependents", _FLAG),
+        4: ("propagationPolicy", _TEXT),
+        5: ("dryRun", _TEXTS),
+    },
     "Preconditions": {1: ("uid", _TEXT), 2: ("resourceVersion", _TEXT)},
-}  # fmt: skip
+}
 
 
 def read(raw: bytes) -> JsonObject:

@@ -140,7 +140,9 @@ class RequestHandler:
         if path in discovery.HEALTH:
             return web.Response(text="ok")
         if request.method == "POST":
-            answer = authorization.review(path, await _body(request), user, self._authorizer, self.faults)
+            answer = authorization.review(
+                path, body=await _body(request), user=user, authorizer=self._authorizer, faults=self.faults
+            )
             if answer is not None:
                 return _json_response(encode(answer), 201)
         if request.method != "GET":
@@ -202,7 +204,7 @@ class RequestHandler:
     async def _watch(self, request: web.BaseRequest, target: Target, call: Call) -> web.StreamResponse:
         query = request.query
         matcher = responses.build_matcher(target, query)
-        watch = Watch(target, query, matcher, self._limits, _encoder(target, request))
+        watch = Watch(target, query, matcher=matcher, limits=self._limits, plain=_encoder(target, request))
         call.status = 200
         return await watches.serve_watch(request, watch, self._storage, self.faults.watches)
 
@@ -225,7 +227,7 @@ class RequestHandler:
         deleted: list[StoredObject] = []
         for (namespace, name), stored in collection.ordered(target.namespace):
             if matcher is None or matcher(stored.value):
-                at = Target(target.resource, target.version, "delete", namespace, name)
+                at = Target(target.resource, target.version, verb="delete", namespace=namespace, name=name)
                 deleted.append(self.writer.delete(at, delete_options, options)[0])
         metadata = {"resourceVersion": str(self._storage.revision)}
         return _json_response(responses.encode_list(target, deleted, metadata))
@@ -237,7 +239,14 @@ def _access(target: Target, request: web.BaseRequest) -> Access:
     # RBAC handles a request for a namespace as a request in it, and a list with one name as a request for that object.
     namespace = target.name if resource.key == NAMESPACES.key else target.namespace
     name = target.name or (_selected_name(request) if target.verb in {"list", "watch"} else "")
-    return Access(target.verb, resource.group, resource.plural, namespace, name, target.subresource)
+    return Access(
+        target.verb,
+        resource.group,
+        resource=resource.plural,
+        namespace=namespace,
+        name=name,
+        subresource=target.subresource,
+    )
 
 
 def _selected_name(request: web.BaseRequest) -> str:
@@ -289,7 +298,9 @@ def _encoder(target: Target, request: web.BaseRequest) -> watches.Encoder:
 
     def rendered(_: bytes, stored: StoredObject) -> bytes:
         metadata = {"resourceVersion": str(stored.revision)}
-        return encode(responses.table(target.resource, target.version, [stored], metadata, include))
+        return encode(
+            responses.table(target.resource, target.version, objects=[stored], metadata=metadata, include=include)
+        )
 
     return rendered
 

@@ -76,7 +76,7 @@ def table(
             }
             for c in columns
         ],
-        "rows": [_row(resource, version, stored, columns, include) for stored in objects],
+        "rows": [_row(resource, version, stored=stored, columns=columns, include=include) for stored in objects],
     }
 
 
@@ -156,7 +156,7 @@ def encode_object(target: Target, stored: StoredObject, accept: str, query: Mapp
     if wants_table(accept):
         metadata = {"resourceVersion": str(stored.revision)}
         include = query.get("includeObject", "Metadata")
-        return encode(table(target.resource, target.version, [stored], metadata, include))
+        return encode(table(target.resource, target.version, objects=[stored], metadata=metadata, include=include))
     return stored.encode(target.prefix)
 
 
@@ -183,7 +183,7 @@ def encode_page(storage: Storage, target: Target, query: Mapping[str, str], acce
         found = page
     if wants_table(accept):
         include = query.get("includeObject", "Metadata")
-        return encode(table(target.resource, target.version, found, metadata, include))
+        return encode(table(target.resource, target.version, objects=found, metadata=metadata, include=include))
     return encode_list(target, found, metadata)
 
 

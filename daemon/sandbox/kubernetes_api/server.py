@@ -177,7 +177,9 @@ class KubernetesApi:
         return self._with_type(target, stored)
 
     def patch_status(self, target: Target, name: str, status: JsonObject, manager: str) -> JsonObject:
-        at = Target(target.resource, target.version, "patch", target.namespace, name, "status")
+        at = Target(
+            target.resource, target.version, verb="patch", namespace=target.namespace, name=name, subresource="status"
+        )
         stored = self._writer.patch(at, "application/merge-patch+json", {"status": status}, WriteOptions(manager))
         return self._with_type(at, stored)
 
@@ -218,12 +220,16 @@ class KubernetesApi:
         for resource in self._catalog:
             if (resource.group, resource.kind) == (group, manifest["kind"]) and version in resource.versions:
                 namespace = manifest["metadata"].get("namespace", "default") if resource.namespaced else ""
-                return Target(resource, version, "create", namespace, manifest["metadata"].get("name", ""))
+                return Target(
+                    resource, version, verb="create", namespace=namespace, name=manifest["metadata"].get("name", "")
+                )
         raise LookupError(f"the server does not know the kind {api_version} {manifest['kind']}")
 
     def _target(self, name: str, at: str, namespace: str, subresource: str = "") -> Target:
         resource = self._resource(name)
-        return Target(resource, resource.versions[0], "patch", namespace, at, subresource)
+        return Target(
+            resource, version=resource.versions[0], verb="patch", namespace=namespace, name=at, subresource=subresource
+        )
 
     def _resource(self, name: str) -> Resource:
         for resource in self._catalog:

@@ -62,12 +62,12 @@ def parse_target(catalog: Catalog, method: str, path: str, *, watch: bool) -> Ta
     subresource = rest[2] if len(rest) > 2 else ""
     if bool(namespace) > resource.namespaced or (resource.namespaced and not namespace and name):
         raise UnknownPathError
-    verb = _verb(resource, version, method, name, subresource)
+    verb = _verb(resource, version, method=method, name=name, subresource=subresource)
     if resource.namespaced and not namespace and verb == "create":
         raise method_not_allowed()
     if verb == "list" and watch:
         verb = "watch"
-    return Target(resource, version, verb, namespace, name, subresource)
+    return Target(resource, version, verb=verb, namespace=namespace, name=name, subresource=subresource)
 
 
 def _verb(resource: Resource, version: str, method: str, name: str, subresource: str) -> str:

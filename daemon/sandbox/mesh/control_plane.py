@@ -166,7 +166,13 @@ class Mesh:
         self, versions: Sequence[str], received_at: float, swap: Swap, reachable: frozenset[str]
     ) -> None:
         for version in versions:
-            applied = Applied(version, received_at, swap.written_at, swap.confirmed_at, reachable)
+            applied = Applied(
+                resource_version=version,
+                received_at=received_at,
+                written_at=swap.written_at,
+                confirmed_at=swap.confirmed_at,
+                reachable=reachable,
+            )
             self.applied.setdefault(version, applied)
         while len(self.applied) > MAX_APPLIED_STATES:
             del self.applied[next(iter(self.applied))]

@@ -215,4 +215,11 @@ async def start_envoy(
     argv = [get_envoy_path(), "-c", config, "--disable-hot-restart", "--concurrency", "1", "-l", "warn"]
     child = await children.start(name, argv)
     await wait_until_ready(child, f"http://127.0.0.1:{admin_port}/ready", session)
-    return Envoy(child, session, routes_path, frozenset(clusters), listener_port, admin_port)
+    return Envoy(
+        child,
+        session,
+        routes_path=routes_path,
+        clusters=frozenset(clusters),
+        listener_port=listener_port,
+        admin_port=admin_port,
+    )

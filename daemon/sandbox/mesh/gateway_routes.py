@@ -176,9 +176,10 @@ def _weighted_cluster(cluster: str, weight: int, known: Collection[str]) -> Json
         return {"name": cluster, "weight": weight}
     abort = {"http_status": 500, "percentage": {"numerator": 100}}
     return {
-        "name": NO_CLUSTER, "weight": weight,
+        "name": NO_CLUSTER,
+        "weight": weight,
         "typed_per_filter_config": {FAULT_FILTER: {"@type": FAULT_TYPE, "abort": abort}},
-    }  # fmt: skip
+    }
 
 
 def _weight(entry: Mapping[str, Any]) -> int:

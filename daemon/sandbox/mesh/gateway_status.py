@@ -44,7 +44,8 @@ def _parents(
         previous: list[Json] = next((one["conditions"] for one in own if one["parentRef"] == parent), [])
         generation = route["metadata"].get("generation", 0)
         conditions = [
-            _condition(kind, condition, generation, previous, now) for kind, condition in conditions_by_type.items()
+            _condition(kind, condition, generation=generation, previous=previous, now=now)
+            for kind, condition in conditions_by_type.items()
         ]
         parents.append({"parentRef": parent, "controllerName": CONTROLLER, "conditions": conditions})
     return None if parents == before else parents
@@ -56,9 +57,13 @@ def _condition(
     status, reason, message = condition
     transition_times = (one["lastTransitionTime"] for one in previous if (one["type"], one["status"]) == (kind, status))
     return {
-        "type": kind, "status": status, "reason": reason, "message": message, "observedGeneration": generation,
+        "type": kind,
+        "status": status,
+        "reason": reason,
+        "message": message,
+        "observedGeneration": generation,
         "lastTransitionTime": next(transition_times, now),
-    }  # fmt: skip
+    }
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,9 +92,12 @@ class RouteStatusWriter:
         # The resourceVersion ensures that the status belongs to the translated object.
         body = {"metadata": {"resourceVersion": metadata["resourceVersion"]}, "status": {"parents": parents}}
         async with self.session.patch(
-            self.api_url.rstrip("/") + path, json=body, params={"fieldManager": CONTROLLER},
-            headers={"Content-Type": "application/merge-patch+json"}, timeout=aiohttp.ClientTimeout(total=10),
-        ) as response:  # fmt: skip
+            self.api_url.rstrip("/") + path,
+            json=body,
+            params={"fieldManager": CONTROLLER},
+            headers={"Content-Type": "application/merge-patch+json"},
+            timeout=aiohttp.ClientTimeout(total=10),
+        ) as response:
             if response.status not in STALE_STATUS_CODES:
                 response.raise_for_status()
 

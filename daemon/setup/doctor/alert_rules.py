@@ -201,7 +201,7 @@ def examine_rules(
             *_examine_version(rule, rule.expression, rules, context),
             *_examine_annotations(rule, rule.expression, rules),
             *_examine_window(rule, rule.expression, rules, scrape_interval),
-        ]  # fmt: skip
+        ]
         if action is AlertAction.ROLLBACK:
             problems += _examine_duration(rule, rule.expression, rules, context)
         findings += problems or [ok("rules/alert", rule.locate(), f"{rule.name} names the canary; action: {action}")]
@@ -214,7 +214,13 @@ def _report_unread(rule: AlertingRule) -> Finding:
     observed = f"Pullback cannot read {rule.name}: {rule.problem}"
     if rule.document.source.endswith(RULES_PATH):
         return not_checked("rules/unread-expression", where, observed, "give a real alert to `pullback explain`")
-    return warn("rules/invalid-expression", where, observed, "valid PromQL", "promtool check rules FILE")
+    return warn(
+        id="rules/invalid-expression",
+        where=where,
+        observed=observed,
+        expected="valid PromQL",
+        fix="promtool check rules FILE",
+    )
 
 
 def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator[Finding]:
@@ -234,22 +240,26 @@ def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator
     needs_namespace = any(map(rule.has_label, (*names.canary, *names.workload)))
     if is_auto and rule.name.startswith(CANARY_ALERT_PREFIX) and not needs_namespace:
         yield warn(
-            "rules/no-correlation", rule.locate("expr"), f"{rule.name} does not name "
+            id="rules/no-correlation",
+            where=rule.locate("expr"),
+            observed=f"{rule.name} does not name "
             f"{missing}, so it has an effect only while it fits exactly one active canary",
-            "a canary or workload with its namespace, a version, or a host",
-            "aggregate by namespace, workload and version, with the label names of your metrics",
-        )  # fmt: skip
+            expected="a canary or workload with its namespace, a version, or a host",
+            fix="aggregate by namespace, workload and version, with the label names of your metrics",
+        )
         return
     if has_namespace and context.fallback is DefaultMode.SINGLE_ACTIVE:
         return
     labels = {*rule.labels, *rule.result_labels.exact_names}
     yield fail(
-        "rules/no-correlation", rule.locate("expr"), f"{rule.name} has the labels "
+        id="rules/no-correlation",
+        where=rule.locate("expr"),
+        observed=f"{rule.name} has the labels "
         f"{', '.join(['alertname', *sorted(labels)])}. They do not name {missing}, so Pullback rolls nothing back",
-        "a canary or workload with its namespace, a version, or a host",
-        "aggregate by namespace, workload and version, with the label names of your metrics: "
+        expected="a canary or workload with its namespace, a version, or a host",
+        fix="aggregate by namespace, workload and version, with the label names of your metrics: "
         "sum by (destination_workload_namespace, destination_workload, destination_version) (…)",
-    )  # fmt: skip
+    )
 
 
 def _examine_version(
@@ -260,43 +270,66 @@ def _examine_version(
         f'{one.label}="{one.value}"'
         for selector in analysis.find_selectors(expression, rules.recordings)
         for one in selector.matchers
-        if one.label in names and one.value not in _UNKNOWN_VERSIONS
+        if one.label in names
+        and one.value not in _UNKNOWN_VERSIONS
         and (one.operator == "=" or (one.operator == "=~" and _PLAIN_PATTERN.fullmatch(one.value)))
-    }  # fmt: skip
-    fixed |= {f'{name}="{text}"' for name, text in rule.labels.items()
-              if name in names and text not in _UNKNOWN_VERSIONS and "{{" not in text}  # fmt: skip
+    }
+    fixed |= {
+        f'{name}="{text}"'
+        for name, text in rule.labels.items()
+        if name in names and text not in _UNKNOWN_VERSIONS and "{{" not in text
+    }
     if fixed:
         yield fail(
-            "rules/fixed-version", rule.locate("expr"), f"{rule.name} measures {', '.join(sorted(fixed))} only: it "
+            id="rules/fixed-version",
+            where=rule.locate("expr"),
+            observed=f"{rule.name} measures {', '.join(sorted(fixed))} only: it "
             "misses the next version, whose alert would also be the same one for Alertmanager",
-            "no version in the rule", "aggregate by the version instead of selecting one",
-        )  # fmt: skip
+            expected="no version in the rule",
+            fix="aggregate by the version instead of selecting one",
+        )
 
 
 def _examine_annotations(rule: AlertingRule, expression: Expression, rules: Rules) -> Iterator[Finding]:
     scale = analysis.find_scale(expression, rules.recordings)
     for name, text in rule.annotations.items():
         where = rule.locate("annotations", name)
-        percent = next((one for one in _PERCENT_TEMPLATE.finditer(text) if "humanizePercentage" not in one["value"]
-                        and "100" not in one["value"]), None)  # fmt: skip
+        percent = next(
+            (
+                one
+                for one in _PERCENT_TEMPLATE.finditer(text)
+                if "humanizePercentage" not in one["value"] and "100" not in one["value"]
+            ),
+            None,
+        )
         if percent is not None and scale == 1.0:
             yield fail(
-                "rules/ratio-as-percent", where, f"{rule.name} prints {percent[0]}, but its value is a ratio: an error "
-                "rate of 5% shows as 0.05%", "a percentage", "{{ $value | humanizePercentage }}",
-            )  # fmt: skip
+                id="rules/ratio-as-percent",
+                where=where,
+                observed=f"{rule.name} prints {percent[0]}, but its value is a ratio: an error "
+                "rate of 5% shows as 0.05%",
+                expected="a percentage",
+                fix="{{ $value | humanizePercentage }}",
+            )
         if "humanizePercentage" in text and "$value" in text and scale is not None and scale > 1.0:
             yield fail(
-                "rules/percent-as-ratio", where, f"{rule.name} multiplies its value by {scale:g}, and "
-                "humanizePercentage does it again: an error rate of 5% shows as 500%", "a ratio",
-                "remove `* 100` from the expression",
-            )  # fmt: skip
+                id="rules/percent-as-ratio",
+                where=where,
+                observed=f"{rule.name} multiplies its value by {scale:g}, and "
+                "humanizePercentage does it again: an error rate of 5% shows as 500%",
+                expected="a ratio",
+                fix="remove `* 100` from the expression",
+            )
         missing = sorted({one for one in _LABEL_TEMPLATE.findall(text) if not rule.has_label(one)})
         if missing:
             yield warn(
-                "rules/missing-label", where, f"{rule.name} prints {', '.join(f'$labels.{one}' for one in missing)}, "
-                "but the alert does not have it", "labels of the expression's result",
-                f"add {', '.join(missing)} to the aggregation, or remove it from the text",
-            )  # fmt: skip
+                id="rules/missing-label",
+                where=where,
+                observed=f"{rule.name} prints {', '.join(f'$labels.{one}' for one in missing)}, "
+                "but the alert does not have it",
+                expected="labels of the expression's result",
+                fix=f"add {', '.join(missing)} to the aggregation, or remove it from the text",
+            )
 
 
 def _examine_window(
@@ -305,13 +338,13 @@ def _examine_window(
     window = min(analysis.find_windows(expression, rules.recordings), default=None)
     if scrape_interval and window is not None and window < 2 * scrape_interval:
         yield fail(
-            "rules/short-window",
-            rule.locate("expr"),
-            f"{rule.name}: the window of {format_duration(window)} has "
+            id="rules/short-window",
+            where=rule.locate("expr"),
+            observed=f"{rule.name}: the window of {format_duration(window)} has "
             f"fewer than two samples, at a scrape interval of {format_duration(scrape_interval)}. rate() then returns "
             "nothing",
-            "four samples in each window",
-            f"a window of {format_duration(4 * scrape_interval)}, or scrapes every {format_duration(window / 4)}",
+            expected="four samples in each window",
+            fix=f"a window of {format_duration(4 * scrape_interval)}, or scrapes every {format_duration(window / 4)}",
         )
 
 
@@ -337,18 +370,23 @@ def _examine_duration(
     if condition is None and not measures_requests(rule, rules):
         # The budget is for failed requests. A rule about pods can have its reasons to wait.
         yield warn(
-            "rules/over-budget", rule.locate("for"), f"{rule.name} fires {format_duration(rule.hold)} after its "
+            id="rules/over-budget",
+            where=rule.locate("for"),
+            observed=f"{rule.name} fires {format_duration(rule.hold)} after its "
             "condition is first true, and the canary keeps its traffic until then",
-            f"0% within {format_duration(context.budget)}", "a shorter `for`, if this trouble harms users",
-        )  # fmt: skip
+            expected=f"0% within {format_duration(context.budget)}",
+            fix="a shorter `for`, if this trouble harms users",
+        )
     else:
         yield fail(
-            "rules/over-budget", rule.locate("for"), f"{rule.name} fires {format_duration(round(total, 1))} after the "
+            id="rules/over-budget",
+            where=rule.locate("for"),
+            observed=f"{rule.name} fires {format_duration(round(total, 1))} after the "
             f"first failed request, without scrapes and evaluations: `for` is {format_duration(rule.hold)}, and the "
             f"window of {format_duration(window)} reaches the threshold after {format_duration(round(filling, 1))}",
-            f"0% within {format_duration(context.budget)}",
-            "no `for`, and a window of 1m. To ignore short spikes, require a minimum number of requests and errors",
-        )  # fmt: skip
+            expected=f"0% within {format_duration(context.budget)}",
+            fix="no `for`, and a window of 1m. To ignore short spikes, require a minimum number of requests and errors",
+        )
 
 
 # -- thresholds
@@ -369,11 +407,15 @@ def examine_thresholds(rules: Rules, canaries: Sequence[FlaggerCanary], context:
     """Compares the thresholds of rollback alerts with those of the Canaries' metrics."""
     error_rules = dict(find_error_thresholds(rules, context))
     relative_latency_rule = next(
-        (rule for rule in rules.alerts if rule.expression is not None
-         and analysis.is_quantile(rule.expression, rules.recordings)
-         and analysis.compares_measurements(rule.expression)),
+        (
+            rule
+            for rule in rules.alerts
+            if rule.expression is not None
+            and analysis.is_quantile(rule.expression, rules.recordings)
+            and analysis.compares_measurements(rule.expression)
+        ),
         None,
-    )  # fmt: skip
+    )
     findings: list[Finding] = []
     for canary in canaries:
         for index, metric in enumerate(canary.metrics):
@@ -382,11 +424,16 @@ def examine_thresholds(rules: Rules, canaries: Sequence[FlaggerCanary], context:
             if error_rules:
                 findings += _compare_error_thresholds(where, name, metric, error_rules)
             if relative_latency_rule is not None and _measures_latency(metric):
-                findings.append(warn(
-                    "thresholds/latency", where, f"{name} has an absolute limit, but {relative_latency_rule.name} "
-                    "compares the canary with the stable version", "the same criterion in both",
-                    "compare with the stable version in both, because latency also depends on the load",
-                ))  # fmt: skip
+                findings.append(
+                    warn(
+                        id="thresholds/latency",
+                        where=where,
+                        observed=f"{name} has an absolute limit, but {relative_latency_rule.name} "
+                        "compares the canary with the stable version",
+                        expected="the same criterion in both",
+                        fix="compare with the stable version in both, because latency also depends on the load",
+                    )
+                )
     return findings
 
 
@@ -400,11 +447,13 @@ def _compare_error_thresholds(
     low, high = sorted((allowed, strictest))
     if high > 0 and (low == 0 or high / low > _MAX_THRESHOLD_RATIO):
         yield warn(
-            "thresholds/errors", where, f"{name} allows an error rate of {allowed:.2%}, but "
-            f"{error_rules[strictest].name} rolls back at {strictest:.2%}", "similar thresholds for the same "
-            "measurement",
-            "use the threshold of the alert, or at least half of it",
-        )  # fmt: skip
+            id="thresholds/errors",
+            where=where,
+            observed=f"{name} allows an error rate of {allowed:.2%}, but "
+            f"{error_rules[strictest].name} rolls back at {strictest:.2%}",
+            expected="similar thresholds for the same measurement",
+            fix="use the threshold of the alert, or at least half of it",
+        )
 
 
 def _find_allowed_error_rate(metric: Mapping[str, Any]) -> float | None:
@@ -436,9 +485,12 @@ def _measures_latency(metric: Mapping[str, Any]) -> bool:
 
 def to_rule_file(groups: Sequence[RuleGroup]) -> dict[str, Any]:
     """The loaded rules as a rule file, so that they get the checks of files."""
-    return {"groups": [
-        {"name": group.name, "interval": group.interval, "rules": list(map(_to_rule, group.rules))} for group in groups
-    ]}  # fmt: skip
+    return {
+        "groups": [
+            {"name": group.name, "interval": group.interval, "rules": list(map(_to_rule, group.rules))}
+            for group in groups
+        ]
+    }
 
 
 def _to_rule(rule: LoadedRule) -> dict[str, Any]:

@@ -87,14 +87,21 @@ def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Fi
 def _list_alerts(rules: Rules, context: DoctorContext) -> list[tuple[str, dict[str, str]]]:
     """Name and labels of the alerts that Pullback must receive. Without rules, an alert that the policy rolls back."""
     found = [
-        (rule.name, predict_labels(rule, context)) for rule in rules.alerts
+        (rule.name, predict_labels(rule, context))
+        for rule in rules.alerts
         if context.find_action(rule.fixed_labels) in {AlertAction.ROLLBACK, AlertAction.PAUSE}
         and rule.name != context.watchdog
-    ]  # fmt: skip
+    ]
     if found:
         return found
-    usual = {"alertname": "CanaryHighErrorRate", "severity": "critical", "namespace": UNKNOWN, "workload": UNKNOWN,
-             "version": UNKNOWN, **context.external_labels}  # fmt: skip
+    usual = {
+        "alertname": "CanaryHighErrorRate",
+        "severity": "critical",
+        "namespace": UNKNOWN,
+        "workload": UNKNOWN,
+        "version": UNKNOWN,
+        **context.external_labels,
+    }
     for rule in context.rules:
         if rule.action is AlertAction.ROLLBACK:
             unmet = (one for one in rule.match if not one.matches(usual))
@@ -128,10 +135,12 @@ def is_pullback_receiver(document: Document, receiver: str) -> bool:
 
 def _report_uncertain(document: Document, name: str, match: RouteMatch) -> Finding:
     return not_checked(
-        "alertmanager/depends-on-labels", document.locate(*match.path), f"{name} reaches Pullback only with some label "
-        "values, or a matcher cannot be read", "amtool config routes test, with the labels of a real alert. If the "
+        "alertmanager/depends-on-labels",
+        document.locate(*match.path),
+        f"{name} reaches Pullback only with some label values, or a matcher cannot be read",
+        "amtool config routes test, with the labels of a real alert. If the "
         "Prometheus operator has added a matcher for the namespace, set alertmanagerConfigMatcherStrategy",
-    )  # fmt: skip
+    )
 
 
 def _examine_inhibitions(
@@ -141,8 +150,11 @@ def _examine_inhibitions(
         target = {field: rule.get(f"target_{field}") for field in ("matchers", "match", "match_re")}
         for name, labels in alerts:
             if context.find_action(labels) is AlertAction.ROLLBACK and matches_route(target, labels) is not False:
-                yield not_checked("alertmanager/inhibited", document.locate("inhibit_rules", index),
-                                  f"another alert can inhibit {name}, which then causes no rollback")  # fmt: skip
+                yield not_checked(
+                    "alertmanager/inhibited",
+                    document.locate("inhibit_rules", index),
+                    f"another alert can inhibit {name}, which then causes no rollback",
+                )
                 break
 
 
@@ -150,20 +162,25 @@ def _examine_polling(document: Document, context: DoctorContext) -> Iterator[Fin
     receivers = find_pullback_receivers(document.data)
     if context.polls_default_receiver and receivers and not find_own_receivers(document.data):
         yield warn(
-            "alertmanager/polling-receiver", document.locate("receivers"), f"{', '.join(receivers)} can belong to "
-            "several Pullbacks, so polling uses a receiver only after its first webhook", "one receiver",
-            "set alert_polling.receiver",
-        )  # fmt: skip
+            id="alertmanager/polling-receiver",
+            where=document.locate("receivers"),
+            observed=f"{', '.join(receivers)} can belong to "
+            "several Pullbacks, so polling uses a receiver only after its first webhook",
+            expected="one receiver",
+            fix="set alert_polling.receiver",
+        )
 
 
 def _report_unreached(document: Document, name: str, matches: list[RouteMatch]) -> Finding:
     path = matches[-1].path if matches else ("route",)
     receivers = ", ".join(dict.fromkeys(one.receiver for one in matches)) or "no receiver"
     return fail(
-        "alertmanager/not-reached", document.locate(*path), f"{name} goes to {receivers}, not to Pullback",
-        f"a receiver with a webhook to {ALERTMANAGER_PATH}",
-        "make Pullback's route the first one, with `continue: true` for the other receivers",
-    )  # fmt: skip
+        id="alertmanager/not-reached",
+        where=document.locate(*path),
+        observed=f"{name} goes to {receivers}, not to Pullback",
+        expected=f"a receiver with a webhook to {ALERTMANAGER_PATH}",
+        fix="make Pullback's route the first one, with `continue: true` for the other receivers",
+    )
 
 
 # -- routes
@@ -179,40 +196,51 @@ def _examine_route(document: Document, match: RouteMatch, names: list[str], rule
     if match.group_wait > _MAX_GROUP_WAIT:
         report = fail if match.group_wait >= _LONG_GROUP_WAIT else warn
         yield report(
-            "alertmanager/group-wait", locate("group_wait"),
-            f"Alertmanager waits {format_duration(match.group_wait)} before it sends {name}",
-            f"at most {format_duration(_MAX_GROUP_WAIT)}", "group_wait: 0s",
-        )  # fmt: skip
+            id="alertmanager/group-wait",
+            where=locate("group_wait"),
+            observed=f"Alertmanager waits {format_duration(match.group_wait)} before it sends {name}",
+            expected=f"at most {format_duration(_MAX_GROUP_WAIT)}",
+            fix="group_wait: 0s",
+        )
     if match.group_interval > _MAX_GROUP_INTERVAL:
         report = fail if match.group_interval > _LONG_GROUP_INTERVAL else warn
         yield report(
-            "alertmanager/group-interval", locate("group_interval"), f"group_interval is "
+            id="alertmanager/group-interval",
+            where=locate("group_interval"),
+            observed=f"group_interval is "
             f"{format_duration(match.group_interval)}: an alert waits for this time if its group already exists, or if "
             "a webhook has failed",
-            f"at most {format_duration(_MAX_GROUP_INTERVAL)}", "group_interval: 5s",
-        )  # fmt: skip
+            expected=f"at most {format_duration(_MAX_GROUP_INTERVAL)}",
+            fix="group_interval: 5s",
+        )
     if match.repeat_interval > _MAX_REPEAT_INTERVAL:
         yield warn(
-            "alertmanager/repeat-interval", locate("repeat_interval"), f"repeat_interval is "
+            id="alertmanager/repeat-interval",
+            where=locate("repeat_interval"),
+            observed=f"repeat_interval is "
             f"{format_duration(match.repeat_interval)}: if a delivered alert is lost, Alertmanager sends it again only "
             "after this time",
-            f"at most {format_duration(_MAX_REPEAT_INTERVAL)}", "repeat_interval: 1m",
-        )  # fmt: skip
+            expected=f"at most {format_duration(_MAX_REPEAT_INTERVAL)}",
+            fix="repeat_interval: 1m",
+        )
     if match.is_muted:
         yield warn(
-            "alertmanager/muted", locate("receiver"), f"{name} is muted at certain times", "rollbacks at all times",
-            "remove mute_time_intervals and active_time_intervals from this route",
-        )  # fmt: skip
+            id="alertmanager/muted",
+            where=locate("receiver"),
+            observed=f"{name} is muted at certain times",
+            expected="rollbacks at all times",
+            fix="remove mute_time_intervals and active_time_intervals from this route",
+        )
     shared = next((one for one in names if not separates_canaries(match, rules, one)), None)
     if not match.groups_by_all and shared is not None:
         yield warn(
-            "alertmanager/group-by",
-            locate("group_by"),
-            f"{shared} is grouped by {', '.join(match.group_by) or 'nothing'}: "
+            id="alertmanager/group-by",
+            where=locate("group_by"),
+            observed=f"{shared} is grouped by {', '.join(match.group_by) or 'nothing'}: "
             f"while it fires for one canary, the alert about another one waits up to "
             f"{format_duration(match.group_interval)}",
-            "a group for each alert",
-            GROUP_BY_ALL,
+            expected="a group for each alert",
+            fix=GROUP_BY_ALL,
         )
 
 
@@ -230,18 +258,24 @@ def _examine_watchdog(document: Document, context: DoctorContext) -> Iterator[Fi
     pullback_matches = [one for one in matches if is_pullback_receiver(document, one.receiver)]
     if not pullback_matches:
         yield warn(
-            "alertmanager/no-watchdog", document.locate("route"), f"{context.watchdog} does not reach Pullback, so "
-            "Pullback cannot report that webhooks are missing", "a route for the alert that always fires",
-            f"a route with matchers ['alertname=\"{context.watchdog}\"'] and repeat_interval: 1m",
-        )  # fmt: skip
+            id="alertmanager/no-watchdog",
+            where=document.locate("route"),
+            observed=f"{context.watchdog} does not reach Pullback, so Pullback cannot report that webhooks are missing",
+            expected="a route for the alert that always fires",
+            fix=f"a route with matchers ['alertname=\"{context.watchdog}\"'] and repeat_interval: 1m",
+        )
         return
     interval = min(one.repeat_interval + one.group_interval for one in pullback_matches)
     if interval > context.watchdog_timeout:
         yield warn(
-            "alertmanager/watchdog-interval", document.locate(*pullback_matches[0].path, "repeat_interval"),
-            f"{context.watchdog} arrives every {format_duration(interval)}, but Pullback reports it as missing after "
-            f"{format_duration(context.watchdog_timeout)}", "several webhooks in this time", "repeat_interval: 1m",
-        )  # fmt: skip
+            id="alertmanager/watchdog-interval",
+            where=document.locate(*pullback_matches[0].path, "repeat_interval"),
+            observed=f"{context.watchdog} arrives every {format_duration(interval)}, "
+            "but Pullback reports it as missing after "
+            f"{format_duration(context.watchdog_timeout)}",
+            expected="several webhooks in this time",
+            fix="repeat_interval: 1m",
+        )
 
 
 # -- receivers
@@ -256,16 +290,21 @@ def _examine_receiver(document: Document, receiver: str, context: DoctorContext)
             path = ("receivers", index, "webhook_configs", webhook_index)
             if webhook.get("max_alerts"):
                 yield fail(
-                    "alertmanager/max-alerts", document.locate(*path, "max_alerts"), f"max_alerts is "
-                    f"{webhook['max_alerts']}: Alertmanager can leave out the alert that fires", "no limit",
-                    "max_alerts: 0",
-                )  # fmt: skip
+                    id="alertmanager/max-alerts",
+                    where=document.locate(*path, "max_alerts"),
+                    observed=f"max_alerts is {webhook['max_alerts']}: Alertmanager can leave out the alert that fires",
+                    expected="no limit",
+                    fix="max_alerts: 0",
+                )
             if webhook.get("send_resolved") is False:
                 yield warn(
-                    "alertmanager/send-resolved", document.locate(*path, "send_resolved"), "Alertmanager does not send "
-                    "resolved alerts, so a gate that a warning has closed stays closed", "resolved alerts",
-                    "send_resolved: true",
-                )  # fmt: skip
+                    id="alertmanager/send-resolved",
+                    where=document.locate(*path, "send_resolved"),
+                    observed="Alertmanager does not send "
+                    "resolved alerts, so a gate that a warning has closed stays closed",
+                    expected="resolved alerts",
+                    fix="send_resolved: true",
+                )
             yield from _examine_webhook(document.locate(*path), {**inherited, **webhook}, context)
 
 
@@ -281,17 +320,19 @@ def _examine_webhook(where: str, webhook: Mapping[str, Any], context: DoctorCont
     )
     if not has_credentials and not context.anonymous_alertmanager:
         yield fail(
-            "alertmanager/no-credentials", where, "the webhook has no credentials: Pullback answers 401, and "
-            "Alertmanager does not try again", "a bearer token, a password or a certificate",
-            "http_config: {authorization: {type: Bearer, credentials_file: …}}",
-        )  # fmt: skip
+            id="alertmanager/no-credentials",
+            where=where,
+            observed="the webhook has no credentials: Pullback answers 401, and Alertmanager does not try again",
+            expected="a bearer token, a password or a certificate",
+            fix="http_config: {authorization: {type: Bearer, credentials_file: …}}",
+        )
     timeout = duration_or_default(webhook.get("timeout"), 0.0)
     if 0 < timeout < context.response_timeout:
         yield warn(
-            "alertmanager/timeout",
-            where,
-            f"Alertmanager waits {format_duration(timeout)} for an answer, but "
+            id="alertmanager/timeout",
+            where=where,
+            observed=f"Alertmanager waits {format_duration(timeout)} for an answer, but "
             f"Pullback can need {format_duration(context.response_timeout)}",
-            "more than web.response_timeout",
-            "timeout: 10s",
+            expected="more than web.response_timeout",
+            fix="timeout: 10s",
         )

@@ -29,12 +29,16 @@ from daemon.util.parsing.formats import describe_duration
 
 # -- whether the queries of checks measure the canary only
 
-_TEMPLATE_VALUES = dict.fromkeys(VARIABLES, "any") | {
-    "weight": "5",
-    "window": "1m",
-    "primary": "any-primary",
-    "stable_service": "any-primary",
-} | dict.fromkeys(("workload", "canary_service", "revision", "template", "version"), "any-canary")  # fmt: skip
+_TEMPLATE_VALUES = (
+    dict.fromkeys(VARIABLES, "any")
+    | {
+        "weight": "5",
+        "window": "1m",
+        "primary": "any-primary",
+        "stable_service": "any-primary",
+    }
+    | dict.fromkeys(("workload", "canary_service", "revision", "template", "version"), "any-canary")
+)
 """Values by which ``find_selectors_of_both_versions`` recognizes the fields that differ between the versions."""
 
 
@@ -69,16 +73,25 @@ def _examine_query(name: str, where: str, query: object, context: DoctorContext)
     try:
         expression = syntax.parse(templates.fill(str(query), _TEMPLATE_VALUES))
     except (PromqlError, KeyError, ValueError) as error:
-        yield warn("checks/invalid-query", where, f"{name}: {error}", "valid PromQL", "test the query in Prometheus")
+        yield warn(
+            id="checks/invalid-query",
+            where=where,
+            observed=f"{name}: {error}",
+            expected="valid PromQL",
+            fix="test the query in Prometheus",
+        )
         return
     selectors = flagger_config.find_selectors_of_both_versions(expression, context.labels)
     if selectors:
         metrics = ", ".join(dict.fromkeys(one.metric or "a selector without a metric" for one in selectors))
         yield fail(
-            "checks/whole-service", where, f"{name} measures {metrics} of the whole service: at a weight of 5%, a "
-            "canary with an error rate of 5% shows as 0.25%", "a matcher that selects the canary's pods",
-            'add a matcher such as pod=~"$workload-[a-z0-9]+-[a-z0-9]+" or version="$version" to every selector',
-        )  # fmt: skip
+            id="checks/whole-service",
+            where=where,
+            observed=f"{name} measures {metrics} of the whole service: at a weight of 5%, a "
+            "canary with an error rate of 5% shows as 0.25%",
+            expected="a matcher that selects the canary's pods",
+            fix='add a matcher such as pod=~"$workload-[a-z0-9]+-[a-z0-9]+" or version="$version" to every selector',
+        )
 
 
 # -- whether pods can be read, and how fast Pullback would find a fault
@@ -110,7 +123,12 @@ async def examine_detection(settings: Settings, client: KubernetesClient) -> lis
                 reader = PodReader(pods, metrics, gateways)
                 reader.follow_routes(view.store, canary)
                 return await _examine_canary(
-                    canary, reader, gateways, view, settings, batches=max(1.0, len(canaries) / _CONCURRENCY)
+                    canary,
+                    reader,
+                    gateways=gateways,
+                    view=view,
+                    settings=settings,
+                    batches=max(1.0, len(canaries) / _CONCURRENCY),
                 )
 
         found += await asyncio.gather(*map(measure, canaries[:_MAX_CANARIES]))
@@ -130,7 +148,15 @@ async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
     try:
         await gateways.find()
     except errors.ExternalError as error:
-        return [warn("detection/gateways", where, str(error), expected, "see the findings about permissions")]
+        return [
+            warn(
+                id="detection/gateways",
+                where=where,
+                observed=str(error),
+                expected=expected,
+                fix="see the findings about permissions",
+            )
+        ]
     await gateways.read()
     problems = list(gateways.problems.values())
     if not problems and not gateways.counters:
@@ -139,7 +165,7 @@ async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
         if _is_out_of_reach(problems[0]):
             return [not_checked("detection/gateways", where, _NO_ROUTE, RUN_IN_POD)]
         fix = f"correct namespace, labels, port and path; from outside the cluster run {RUN_IN_POD}"
-        return [warn("detection/gateways", where, problems[0], expected, fix)]
+        return [warn(id="detection/gateways", where=where, observed=problems[0], expected=expected, fix=fix)]
     keys = {key for found in gateways.counters.values() for key in found}
     services = sum(not namespace or "/" not in name for namespace, name in keys)  # without the parts of a Service
     text = f"pods that can be read: {len(gateways.counters)}; Services that got requests: {services}"
@@ -174,17 +200,26 @@ async def _examine_canary(
         while now() - began < _MEASURED_SECONDS + min(reader.pause, _MAX_PAUSE_SECONDS) or len(rounds) < 2:
             rounds.append((await asyncio.gather(measure(), asyncio.sleep(pause)))[0])
     except errors.ExternalError as error:
-        return warn("detection/pods", where, str(error), "a list of its pods", "see the findings about permissions")
+        return warn(
+            id="detection/pods",
+            where=where,
+            observed=str(error),
+            expected="a list of its pods",
+            fix="see the findings about permissions",
+        )
     finally:
         await reader.stop()
     if problem := reader.problem() or reader.canary_problem():
         if _is_out_of_reach(problem):
             return not_checked("detection/pods", where, _NO_ROUTE, RUN_IN_POD)
         return warn(
-            "detection/pods", where, problem, "metrics of requests of canary and stable pods",
-            "set the annotation prometheus.io/port on the pods, or detection.port; from outside the cluster run "
+            id="detection/pods",
+            where=where,
+            observed=problem,
+            expected="metrics of requests of canary and stable pods",
+            fix="set the annotation prometheus.io/port on the pods, or detection.port; from outside the cluster run "
             f"{RUN_IN_POD}",
-        )  # fmt: skip
+        )
     seconds = max(now() - began, (cpu_time() - cpu) * batches / settings.detection.cpu_share)
     interval = max(settings.detection.interval, seconds / len(rounds), 0.0 if reader.uses_gateways else reader.pause)
     return _describe_speed(where, [one for one in rounds if one is not None], interval, settings.detection_of(canary))

@@ -104,7 +104,7 @@ def read_canaries(documents: Sequence[Document]) -> list[FlaggerCanary]:
 def _is_webhook_list(data: Any) -> bool:
     return bool(sequence(data)) and all(
         isinstance(one, Mapping) and "url" in one and ("type" in one or "timeout" in one) for one in data
-    )  # fmt: skip
+    )
 
 
 def _merge(first: Mapping[str, Any], second: Mapping[str, Any]) -> dict[str, Any]:
@@ -217,10 +217,12 @@ def _find_empty_routes(store: DocumentStore) -> Iterator[Finding]:
     for canary in store.store.canaries() if store.is_complete else ():
         for problem in empty_routes.find_empty(store.store.destinations(canary)):
             yield warn(
-                "canary/route-without-pods", f"{canary.object_kind.kind} {canary.object_ref}", problem,
-                "ready pods behind every destination with traffic",
-                "correct the labels of the subset, start the pods, or remove the rule",
-            )  # fmt: skip
+                id="canary/route-without-pods",
+                where=f"{canary.object_kind.kind} {canary.object_ref}",
+                observed=problem,
+                expected="ready pods behind every destination with traffic",
+                fix="correct the labels of the subset, start the pods, or remove the rule",
+            )
 
 
 def _find_replica_canaries(store: DocumentStore) -> Iterator[Finding]:
@@ -230,14 +232,21 @@ def _find_replica_canaries(store: DocumentStore) -> Iterator[Finding]:
     for one in find_replica_canaries(store.store.all_workloads(), store.store.canaries(), store.store.find_own_route):
         if one.route is not None:
             expected = "annotations that name both versions"
-            yield warn("canary/not-recognised", str(one.route.ref), one.problem, expected, one.command)
+            yield warn(
+                id="canary/not-recognised",
+                where=str(one.route.ref),
+                observed=one.problem,
+                expected=expected,
+                fix=one.command,
+            )
             continue
         yield warn(
-            "canary/by-replicas",
-            f"Deployment {one.namespace}/{one.name}",
-            one.problem,
-            "a route with a weight for each version",
-            f"add such a route, or annotate this Deployment with pullback.dev/stable-workload={one.stable}, so that "
+            id="canary/by-replicas",
+            where=f"Deployment {one.namespace}/{one.name}",
+            observed=one.problem,
+            expected="a route with a weight for each version",
+            fix="add such a route, or annotate this Deployment with "
+            f"pullback.dev/stable-workload={one.stable}, so that "
             f"a rollback scales it to 0; to stop the canary now: {one.command}",
         )
 
@@ -245,12 +254,13 @@ def _find_replica_canaries(store: DocumentStore) -> Iterator[Finding]:
 def _examine_subsets(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
     for backend, label in empty_routes.find_changing_labels(store.store.destinations(canary)):
         yield warn(
-            "canary/subset-by-version",
-            document.locate(),
-            f"the subset {backend} selects {label}: a deployment that promotes a version in one step, such as helm "
+            id="canary/subset-by-version",
+            where=document.locate(),
+            observed=f"the subset {backend} selects {label}: a deployment that promotes a version in one step, "
+            "such as helm "
             "upgrade, leaves all requests without a pod until a new one is ready",
-            "a stable subset whose labels stay the same in each release",
-            "select a label such as track: stable; until then, run pullback finish before that deployment",
+            expected="a stable subset whose labels stay the same in each release",
+            fix="select a label such as track: stable; until then, run pullback finish before that deployment",
         )
 
 
@@ -258,9 +268,11 @@ def _examine_canary(
     canary: Canary, document: Document, store: DocumentStore, context: DoctorContext
 ) -> Iterator[Finding]:
     problems = [
-        *_examine_paths(canary, document, store), *_examine_workloads(canary, document, store),
-        *_examine_profile(canary, document, context), *_examine_helm(canary, document, store),
-    ]  # fmt: skip
+        *_examine_paths(canary, document, store),
+        *_examine_workloads(canary, document, store),
+        *_examine_profile(canary, document, context),
+        *_examine_helm(canary, document, store),
+    ]
     if canary.stage_driven:
         problems += _examine_stage_driver(canary, document, store, context)
     yield from problems
@@ -285,11 +297,12 @@ def _examine_paths(canary: Canary, document: Document, store: DocumentStore) -> 
     has_path = any(routes.inspect(route, canary.backends).paths for route in store.store.routes(canary))
     if not has_path and not _is_between_releases(canary, store):
         yield fail(
-            "canary/no-route", document.locate("metadata", "annotations", CANARY_ANNOTATION),
-            f"no rule sends requests to this canary: {_describe(canary.backends)}",
-            "a destination as in the routes: HOST, HOST/SUBSET or SUBSET",
-            f"{CANARY_ANNOTATION}: the host or subset in the canary's rules",
-        )  # fmt: skip
+            id="canary/no-route",
+            where=document.locate("metadata", "annotations", CANARY_ANNOTATION),
+            observed=f"no rule sends requests to this canary: {_describe(canary.backends)}",
+            expected="a destination as in the routes: HOST, HOST/SUBSET or SUBSET",
+            fix=f"{CANARY_ANNOTATION}: the host or subset in the canary's rules",
+        )
 
 
 def _examine_workloads(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
@@ -298,44 +311,56 @@ def _examine_workloads(canary: Canary, document: Document, store: DocumentStore)
     has_weight = any(status.has_weight for status in store.store.statuses(canary.backends))
     if not canary.workload and canary.stable_workload and not has_weight:
         yield warn(
-            "canary/no-workload",
-            document.locate(),
-            f"no Deployment found for the canary {_describe(canary.backends)}, which is usual between releases",
-            "during a release, a Deployment with the name of the destination, or with the labels of its subset",
-            f"if it has another name: {discovery.WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
+            id="canary/no-workload",
+            where=document.locate(),
+            observed=(
+                f"no Deployment found for the canary {_describe(canary.backends)}, which is usual between releases"
+            ),
+            expected=(
+                "during a release, a Deployment with the name of the destination, or with the labels of its subset"
+            ),
+            fix=f"if it has another name: {discovery.WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
         )
     elif not canary.workload:
         yield fail(
-            "canary/no-workload",
-            document.locate(),
-            f"no Deployment found for the canary {_describe(canary.backends)}: its "
+            id="canary/no-workload",
+            where=document.locate(),
+            observed=f"no Deployment found for the canary {_describe(canary.backends)}: its "
             "revision is unknown, so alerts do not match it, and a rollback does not end with a new version",
-            "a Deployment with the name of the destination, or with the labels of its subset",
-            f"{discovery.WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
+            expected="a Deployment with the name of the destination, or with the labels of its subset",
+            fix=f"{discovery.WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
         )
     elif canary.stage_driven and not canary.stable_workload:
         yield warn(
-            "canary/no-stable-workload", document.locate(), "no Deployment found for the stable version: the stage "
-            "driver also starts a release for the version that is already stable", "the Deployment of the stable pods",
-            f"{discovery.STABLE_WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
-        )  # fmt: skip
+            id="canary/no-stable-workload",
+            where=document.locate(),
+            observed="no Deployment found for the stable version: the stage "
+            "driver also starts a release for the version that is already stable",
+            expected="the Deployment of the stable pods",
+            fix=f"{discovery.STABLE_WORKLOAD_ANNOTATION}: DEPLOYMENT on this object",
+        )
 
 
 def _examine_helm(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
     if warning := policy.describe_client_side_apply(store.store.own_routes(canary)):
         yield warn(
-            "canary/helm-client-side", document.locate(), warning, "server-side apply",
-            "upgrade the release once with Helm 4 and --server-side=true",
-        )  # fmt: skip
+            id="canary/helm-client-side",
+            where=document.locate(),
+            observed=warning,
+            expected="server-side apply",
+            fix="upgrade the release once with Helm 4 and --server-side=true",
+        )
 
 
 def _examine_profile(canary: Canary, document: Document, context: DoctorContext) -> Iterator[Finding]:
     if canary.profile and canary.profile not in context.profiles:
         yield fail(
-            "canary/unknown-profile", document.locate("metadata", "annotations", "pullback.dev/profile"),
-            f"gates.profiles has no profile {canary.profile!r}: the gates of this canary stay closed",
-            f"one of {', '.join(sorted(context.profiles))}", "use one of them, or add the profile to gates.profiles",
-        )  # fmt: skip
+            id="canary/unknown-profile",
+            where=document.locate("metadata", "annotations", "pullback.dev/profile"),
+            observed=f"gates.profiles has no profile {canary.profile!r}: the gates of this canary stay closed",
+            expected=f"one of {', '.join(sorted(context.profiles))}",
+            fix="use one of them, or add the profile to gates.profiles",
+        )
 
 
 def _examine_stage_driver(
@@ -347,24 +372,31 @@ def _examine_stage_driver(
     where = document.locate("metadata", "annotations", discovery.STAGE_DRIVER_ANNOTATION)
     if not profile.stages:
         yield fail(
-            "canary/driver-without-stages", where, f"profile {profile.name} has no stages: the stage driver sets no "
-            "weight",
-            "at least one stage", f"policy.stages, or stages in gates.profiles.{profile.name}",
-        )  # fmt: skip
+            id="canary/driver-without-stages",
+            where=where,
+            observed=f"profile {profile.name} has no stages: the stage driver sets no weight",
+            expected="at least one stage",
+            fix=f"policy.stages, or stages in gates.profiles.{profile.name}",
+        )
     if not profile.promotion.approvals:
         last_weight = max((stage.weight for stage in profile.stages), default=0)
         yield warn(
-            "canary/driver-without-approval", where, f"profile {profile.name} requires no approval: the stage driver "
-            f"goes from {last_weight:g}% to 100% without a person", "an approval before 100%",
-            "promotion: {approval: required} in this profile; ignore this if it is intended",
-        )  # fmt: skip
+            id="canary/driver-without-approval",
+            where=where,
+            observed=f"profile {profile.name} requires no approval: the stage driver "
+            f"goes from {last_weight:g}% to 100% without a person",
+            expected="an approval before 100%",
+            fix="promotion: {approval: required} in this profile; ignore this if it is intended",
+        )
     statuses = [routes.inspect(route, canary.backends) for route in store.store.routes(canary)]
     if not any(path.weighted for status in statuses for path in status.paths):
         yield fail(
-            "canary/driver-without-weights", where, "no rule has both the stable version and the canary: the stage "
-            "driver has no weight to raise", "a rule with both destinations, and weight 0 for the canary",
-            "add the canary to the rule for all users",
-        )  # fmt: skip
+            id="canary/driver-without-weights",
+            where=where,
+            observed="no rule has both the stable version and the canary: the stage driver has no weight to raise",
+            expected="a rule with both destinations, and weight 0 for the canary",
+            fix="add the canary to the rule for all users",
+        )
 
 
 def _explain_missing_canary(
@@ -374,21 +406,21 @@ def _explain_missing_canary(
     refusal = store.store.discovery.refusals.get(ref)
     if refusal == discovery.CANARY_TOO_LARGE:
         yield fail(
-            "canary/not-permitted",
-            document.locate(),
-            "Pullback ignores the canary of this object",
-            "one application per canary",
-            refusal,
+            id="canary/not-permitted",
+            where=document.locate(),
+            observed="Pullback ignores the canary of this object",
+            expected="one application per canary",
+            fix=refusal,
         )
         return
     if refusal:
         if store.is_complete:  # else the ReferenceGrant can be missing in the files
             yield fail(
-                "canary/not-permitted",
-                document.locate(),
-                f"this object declares a canary of another namespace: {refusal}",
-                "a route object in the namespace of the canary's Service, or the consent of that namespace",
-                refusal,
+                id="canary/not-permitted",
+                where=document.locate(),
+                observed=f"this object declares a canary of another namespace: {refusal}",
+                expected="a route object in the namespace of the canary's Service, or the consent of that namespace",
+                fix=refusal,
             )
         return
     route = routes.parse(ref.kind, document.data, context.kubernetes.cluster_domain)
@@ -398,10 +430,13 @@ def _explain_missing_canary(
     elif backends is None and not route.controller_owner and route.annotations.get(_NGINX_CANARY) == "true":
         service = min((name for _, name in route.services), default="SERVICE")
         yield warn(
-            "canary/not-recognised", document.locate(), f"this is a canary Ingress, but its Service {service} "
-            "does not end in -canary: Pullback ignores it and its alerts", "annotations that name both versions",
-            f"{CANARY_ANNOTATION}: {service} and {STABLE_ANNOTATION}: SERVICE on this object",
-        )  # fmt: skip
+            id="canary/not-recognised",
+            where=document.locate(),
+            observed=f"this is a canary Ingress, but its Service {service} "
+            "does not end in -canary: Pullback ignores it and its alerts",
+            expected="annotations that name both versions",
+            fix=f"{CANARY_ANNOTATION}: {service} and {STABLE_ANNOTATION}: SERVICE on this object",
+        )
 
 
 def _explain_unaccepted_backends(
@@ -411,22 +446,25 @@ def _explain_unaccepted_backends(
     if not is_annotated and not store.is_complete:
         return  # the object of its controller can be missing in the files
     yield (fail if is_annotated else warn)(
-        "canary/no-stable", document.locate(), f"no stable version found for the canary {_describe(backends)}: "
+        id="canary/no-stable",
+        where=document.locate(),
+        observed=f"no stable version found for the canary {_describe(backends)}: "
         "Pullback ignores the canary and its alerts",
-        "a stable destination in the same rule, a Service named …-primary or …-stable, or an annotation",
-        f"{STABLE_ANNOTATION}: DESTINATION on this object",
-    )  # fmt: skip
+        expected="a stable destination in the same rule, a Service named …-primary or …-stable, or an annotation",
+        fix=f"{STABLE_ANNOTATION}: DESTINATION on this object",
+    )
 
 
 def _find_foreign_rules(store: DocumentStore) -> Iterator[Finding]:
     for document, rule in store.foreign_rules:
         namespace, name = rule.service
         yield warn(
-            "routes/foreign-destination-rule", document.locate("spec", "host"),
-            f"Pullback ignores this DestinationRule, because Service {name} is in namespace {namespace}",
-            "a DestinationRule in the namespace of its Service, or in kubernetes.istio_root_namespace",
-            f"move it to namespace {namespace}",
-        )  # fmt: skip
+            id="routes/foreign-destination-rule",
+            where=document.locate("spec", "host"),
+            observed=f"Pullback ignores this DestinationRule, because Service {name} is in namespace {namespace}",
+            expected="a DestinationRule in the namespace of its Service, or in kubernetes.istio_root_namespace",
+            fix=f"move it to namespace {namespace}",
+        )
 
 
 def _describe(backends: CanaryBackends) -> str:

@@ -131,16 +131,17 @@ def list_namespaced_permissions(settings: Settings, documents: Sequence[Document
     suspends = "suspend" in ({gitops} if isinstance(gitops, str) else set(gitops.values()))
     return [
         (Permission(group, "leases", ("create",), purpose), lease_namespace),
-        (Permission(group, "leases", ("get", "update"), purpose, settings.lease.name), lease_namespace),
+        (
+            Permission(group, resource="leases", verbs=("get", "update"), purpose=purpose, name=settings.lease.name),
+            lease_namespace,
+        ),
         *((_HELM_PERMISSION, namespace) for namespace in sorted(helm_namespaces)),
         *((_GATEWAY_PERMISSION, namespace) for namespace in sorted(gateway_namespaces)),
         *(sorted(set(_list_gitops_permissions(settings, documents)), key=str) if suspends else ()),
     ]
 
 
-def _list_gitops_permissions(
-    settings: Settings, documents: Sequence[Document]
-) -> Iterator[tuple[Permission, str]]:  # fmt: skip
+def _list_gitops_permissions(settings: Settings, documents: Sequence[Document]) -> Iterator[tuple[Permission, str]]:
     for document in documents:
         if document.kind not in ROUTE_KINDS:
             continue
@@ -163,9 +164,11 @@ async def examine_permissions(
     """Asks the API server for each verb, with the account of the caller. ``served``: see ``ClusterState``."""
     user = await _read_user(client)
     required = [
-        (one, namespace) for namespace in settings.kubernetes.namespaces or ("",) for one in list_permissions(settings)
+        (one, namespace)
+        for namespace in settings.kubernetes.namespaces or ("",)
+        for one in list_permissions(settings)
         if one.group in _REQUIRED_GROUPS or one.resource_name in served
-    ]  # fmt: skip
+    ]
     required += list_namespaced_permissions(settings, documents)
     semaphore = asyncio.Semaphore(_REVIEW_CONCURRENCY)
 
@@ -183,31 +186,46 @@ async def examine_permissions(
     missing = await gather(find_missing_verbs(permission, namespace) for permission, namespace in doubtful)
     findings = [
         _report_missing(user, permission, namespace, verbs)
-        for (permission, namespace), verbs in zip(doubtful, missing, strict=True) if verbs
-    ]  # fmt: skip
+        for (permission, namespace), verbs in zip(doubtful, missing, strict=True)
+        if verbs
+    ]
     if not findings:
         count = sum(len(permission.verbs) for permission, _ in required)
         findings = [ok("permissions/all", f"cluster, as {user}", f"all {count} permissions that the daemon needs")]
     if not user.startswith("system:serviceaccount:"):
-        findings.append(not_checked(
-            "permissions/daemon", "cluster", f"these are the permissions of {user}, not of the daemon",
-            RUN_IN_POD,
-        ))  # fmt: skip
+        findings.append(
+            not_checked(
+                "permissions/daemon",
+                "cluster",
+                f"these are the permissions of {user}, not of the daemon",
+                RUN_IN_POD,
+            )
+        )
     return findings
 
 
 def _report_missing(user: str, permission: Permission, namespace: str, verbs: list[str]) -> Finding:
     scope = f"namespace {namespace}" if namespace else "the whole cluster"
     return fail(
-        "permissions/missing", f"cluster, as {user}",
-        f"may not {', '.join(verbs)} {permission} in {scope}. Purpose: {permission.purpose}",
-        f"verbs {', '.join(permission.verbs)}", f"a Role with apiGroups: [{permission.group!r}], resources: "
+        id="permissions/missing",
+        where=f"cluster, as {user}",
+        observed=f"may not {', '.join(verbs)} {permission} in {scope}. Purpose: {permission.purpose}",
+        expected=f"verbs {', '.join(permission.verbs)}",
+        fix=f"a Role with apiGroups: [{permission.group!r}], resources: "
         f"[{permission.resource}], verbs: [{', '.join(permission.verbs)}], as in the chart",
-    )  # fmt: skip
+    )
 
 
 async def _is_allowed(client: KubernetesClient, permission: Permission, verb: str, namespace: str) -> bool:
-    return await is_allowed(client, USER, verb, permission.group, permission.resource, namespace, permission.name)
+    return await is_allowed(
+        client,
+        actor=USER,
+        verb=verb,
+        group=permission.group,
+        resource=permission.resource,
+        namespace=namespace,
+        name=permission.name,
+    )
 
 
 def runs_in_pod() -> bool:
@@ -307,7 +325,11 @@ def _examine_resource(resource: Resource, version: Resource | None, listing: _Li
         return ok("cluster/installed", where, f"{kind} {version.version} is installed")
     if fix := _REQUIRED_RESOURCES.get(resource):
         return fail(
-            "cluster/not-installed", where, f"{kind} {resource.version} is not installed", resource.api_version, fix
+            id="cluster/not-installed",
+            where=where,
+            observed=f"{kind} {resource.version} is not installed",
+            expected=resource.api_version,
+            fix=fix,
         )
     canaries = _CONTROLLER_RESOURCES.get(resource)
     effect = f"there are no {canaries}" if canaries else "it is optional"
@@ -331,7 +353,7 @@ async def examine_objects(settings: Settings, client: KubernetesClient) -> list[
         *protection,
         *_protection.examine_recipients(settings, view.store),
         *_protection.examine_webhook_calls(view.store, Dependencies().clock.now(), is_running=is_running),
-        *await mutual_tls.examine(settings, client, view.store, list(view.store.canaries()), urls),
+        *await mutual_tls.examine(settings, client, store=view.store, canaries=list(view.store.canaries()), urls=urls),
     ]
 
 
@@ -340,12 +362,24 @@ def _examine_readability(view: ClusterView) -> list[Finding]:
     if not unreadable:
         return [ok("cluster/readable", _SOURCE, "the daemon can read every object that it watches")]
     findings = [
-        warn("cluster/unreadable", f"{_SOURCE} {one.kind} {one.namespace}/{one.name}", one.problem,
-             "a valid object within the size limits", "correct or delete the object")
+        warn(
+            id="cluster/unreadable",
+            where=f"{_SOURCE} {one.kind} {one.namespace}/{one.name}",
+            observed=one.problem,
+            expected="a valid object within the size limits",
+            fix="correct or delete the object",
+        )
         for one in unreadable[:_MAX_REPORTED_OBJECTS]
-    ]  # fmt: skip
+    ]
     if len(unreadable) > _MAX_REPORTED_OBJECTS:
         count = len(unreadable) - _MAX_REPORTED_OBJECTS
-        findings.append(warn("cluster/unreadable", _SOURCE, f"{count} more objects that the daemon cannot read",
-                             "none", "see the metric pullback_unreadable_objects"))  # fmt: skip
+        findings.append(
+            warn(
+                id="cluster/unreadable",
+                where=_SOURCE,
+                observed=f"{count} more objects that the daemon cannot read",
+                expected="none",
+                fix="see the metric pullback_unreadable_objects",
+            )
+        )
     return findings

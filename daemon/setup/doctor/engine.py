@@ -184,9 +184,14 @@ _WITH_RESULT = ("protection/", "detection/", "budget/", "rules/stops")
 
 
 def run(
-    settings: Settings, *, files: Sequence[pathlib.Path], budget: float, daemon_url: str | None, output: str,
+    settings: Settings,
+    *,
+    files: Sequence[pathlib.Path],
+    budget: float,
+    daemon_url: str | None,
+    output: str,
     namespace: str | None = None,
-) -> int:  # fmt: skip
+) -> int:
     """Examines the files, or the cluster if there are none. Exit code 1 if a check fails.
 
     Raises ConfigurationError for an unreadable file, and ExternalError if the cluster does not answer.
@@ -229,8 +234,10 @@ def _format_text(report: Report) -> str:
     parts += ["\n".join(_summarize(others) if report.is_brief else map(_format_line, others))] if others else []
     parts += [_format_time_path(path) for path in report.time_paths[: 1 if report.is_brief else None]]
     counts = _count(found)
-    parts.append(f"{counts[FindingSeverity.FAIL]} failed, {counts[FindingSeverity.WARN]} warnings, "
-                 f"{counts[FindingSeverity.NOT_CHECKED]} not checked, {counts[FindingSeverity.OK]} ok")  # fmt: skip
+    parts.append(
+        f"{counts[FindingSeverity.FAIL]} failed, {counts[FindingSeverity.WARN]} warnings, "
+        f"{counts[FindingSeverity.NOT_CHECKED]} not checked, {counts[FindingSeverity.OK]} ok"
+    )
     return "\n\n".join(parts)
 
 

@@ -141,11 +141,11 @@ class Finding:
 
 
 def fail(id: str, where: str, observed: str, expected: str, fix: str) -> Finding:  # noqa: A002 - the field's name
-    return Finding(id, FindingSeverity.FAIL, where, observed, expected, fix)
+    return Finding(id, severity=FindingSeverity.FAIL, where=where, observed=observed, expected=expected, fix=fix)
 
 
 def warn(id: str, where: str, observed: str, expected: str, fix: str) -> Finding:  # noqa: A002
-    return Finding(id, FindingSeverity.WARN, where, observed, expected, fix)
+    return Finding(id, severity=FindingSeverity.WARN, where=where, observed=observed, expected=expected, fix=fix)
 
 
 def ok(id: str, where: str, observed: str) -> Finding:  # noqa: A002

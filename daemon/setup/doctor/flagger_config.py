@@ -83,19 +83,24 @@ def _examine_rollback_webhook(canary: FlaggerCanary) -> Iterator[Finding]:
     command = f"pullback hooks -n {canary.shown_namespace}"
     if not calls_pullback(canary.webhooks, "rollback"):
         yield fail(
-            "hooks/no-rollback-hook", canary.locate("webhooks"), "no webhook of type rollback calls Pullback: Flagger "
+            id="hooks/no-rollback-hook",
+            where=canary.locate("webhooks"),
+            observed="no webhook of type rollback calls Pullback: Flagger "
             "learns of a rollback only from the leader, and can raise the weight before that",
-            "a rollback webhook to Pullback",
-            command,
-        )  # fmt: skip
+            expected="a rollback webhook to Pullback",
+            fix=command,
+        )
     for index, webhook in enumerate(canary.webhooks):
         if webhook_type(webhook) == "rollback" and not is_pullback_webhook(webhook):
             yield fail(
-                "hooks/other-rollback-hook", canary.locate("webhooks", index, "url"), f"a rollback webhook calls "
+                id="hooks/other-rollback-hook",
+                where=canary.locate("webhooks", index, "url"),
+                observed=f"a rollback webhook calls "
                 f"{hide_credentials(str(webhook.get('url')))}: Flagger calls it in every interval, and rolls the "
                 "canary back if the answer is 200, 201 or 202, also after a redirect",
-                "a service that answers 403 while there is no rollback. This webhook is not a notification", command,
-            )  # fmt: skip
+                expected="a service that answers 403 while there is no rollback. This webhook is not a notification",
+                fix=command,
+            )
 
 
 def _uses_gates(canary: FlaggerCanary) -> bool:
@@ -114,19 +119,23 @@ def _examine_gates(canary: FlaggerCanary, context: DoctorContext) -> Iterator[Fi
         return
     if _needs_pre_rollout(canary, context) and not calls_pullback(canary.webhooks, "pre-rollout"):
         yield warn(
-            "hooks/no-pre-rollout",
-            canary.locate("webhooks"),
-            "no pre-rollout webhook calls Pullback: the A/B test or the mirror begins before the checks have passed",
-            "a webhook of type pre-rollout to Pullback",
-            f"pullback protect {canary.shown_namespace}/{canary.name} --gates",
+            id="hooks/no-pre-rollout",
+            where=canary.locate("webhooks"),
+            observed=(
+                "no pre-rollout webhook calls Pullback: the A/B test or the mirror begins before the checks have passed"
+            ),
+            expected="a webhook of type pre-rollout to Pullback",
+            fix=f"pullback protect {canary.shown_namespace}/{canary.name} --gates",
         )
     for gate in _GATES:
         if not calls_pullback(canary.webhooks_without_holds, gate):
             yield warn(
-                f"hooks/no-{gate}", canary.locate("webhooks"), f"no {gate} webhook calls Pullback: this gate is "
-                "always open",
-                f"a webhook of type {gate} to Pullback", f"type: {gate}, url: …{FLAGGER_PATH}{gate}",
-            )  # fmt: skip
+                id=f"hooks/no-{gate}",
+                where=canary.locate("webhooks"),
+                observed=f"no {gate} webhook calls Pullback: this gate is always open",
+                expected=f"a webhook of type {gate} to Pullback",
+                fix=f"type: {gate}, url: …{FLAGGER_PATH}{gate}",
+            )
 
 
 def _examine_target(canary: FlaggerCanary) -> Iterator[Finding]:
@@ -134,10 +143,13 @@ def _examine_target(canary: FlaggerCanary) -> Iterator[Finding]:
     if kind in {"", DEPLOYMENT} or not any(calls_pullback(canary.webhooks_without_holds, gate) for gate in _GATES):
         return
     yield warn(
-        "hooks/unsupported-target", canary.locate("webhooks"), f"the target is a {kind}: Pullback reads the pod "
-        "templates of Deployments only, so its gates stay closed", f"a {DEPLOYMENT}, or only the rollback webhook",
-        f"remove the webhooks {' and '.join(_GATES)}",
-    )  # fmt: skip
+        id="hooks/unsupported-target",
+        where=canary.locate("webhooks"),
+        observed=f"the target is a {kind}: Pullback reads the pod "
+        "templates of Deployments only, so its gates stay closed",
+        expected=f"a {DEPLOYMENT}, or only the rollback webhook",
+        fix=f"remove the webhooks {' and '.join(_GATES)}",
+    )
 
 
 def _examine_path(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any]) -> Iterator[Finding]:
@@ -145,9 +157,12 @@ def _examine_path(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any])
     type_ = webhook_type(webhook)
     if SHORT_WEBHOOK_PATHS.get(path, path.partition(FLAGGER_PATH)[2]) != type_:
         yield fail(
-            "hooks/wrong-path", canary.locate("webhooks", index, "url"), f"a webhook of type {type_} calls {path}",
-            f"{FLAGGER_PATH}{type_}", "end the path with the type of the webhook",
-        )  # fmt: skip
+            id="hooks/wrong-path",
+            where=canary.locate("webhooks", index, "url"),
+            observed=f"a webhook of type {type_} calls {path}",
+            expected=f"{FLAGGER_PATH}{type_}",
+            fix="end the path with the type of the webhook",
+        )
 
 
 def _examine_credentials(
@@ -162,19 +177,29 @@ def _examine_credentials(
     authenticator = context.webhook_authenticator
     if not url.password:
         yield fail(
-            "hooks/no-credentials", where, "the webhook has no credentials: Pullback answers 401",
-            "http://NAMESPACE:PASSWORD@… in the URL", command,
-        )  # fmt: skip
+            id="hooks/no-credentials",
+            where=where,
+            observed="the webhook has no credentials: Pullback answers 401",
+            expected="http://NAMESPACE:PASSWORD@… in the URL",
+            fix=command,
+        )
     elif url.username != namespace:
         yield fail(
-            "hooks/wrong-namespace", where, f"the credentials are for namespace {url.username}, but the Canary is in "
-            f"{namespace}: Pullback refuses the webhook", f"http://{namespace}:PASSWORD@… in the URL", command,
-        )  # fmt: skip
+            id="hooks/wrong-namespace",
+            where=where,
+            observed=f"the credentials are for namespace {url.username}, but the Canary is in "
+            f"{namespace}: Pullback refuses the webhook",
+            expected=f"http://{namespace}:PASSWORD@… in the URL",
+            fix=command,
+        )
     elif authenticator is not None and not authenticator.accepts(namespace, url.password):
         yield fail(
-            "hooks/wrong-password", where, f"the password is not valid for namespace {namespace}: Pullback answers 401",
-            "a password that is derived from one of web.flagger.secret_files", command,
-        )  # fmt: skip
+            id="hooks/wrong-password",
+            where=where,
+            observed=f"the password is not valid for namespace {namespace}: Pullback answers 401",
+            expected="a password that is derived from one of web.flagger.secret_files",
+            fix=command,
+        )
 
 
 def _examine_type(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any]) -> Iterator[Finding]:
@@ -182,11 +207,13 @@ def _examine_type(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any])
     is_only_gate = type_ == "pre-rollout" and starts_without_gate(canary.analysis)
     if type_ in COUNTED_WEBHOOKS and not is_only_gate:
         yield warn(
-            "hooks/counted", canary.locate("webhooks", index, "type"), f"Flagger counts a {type_} webhook without an "
+            id="hooks/counted",
+            where=canary.locate("webhooks", index, "type"),
+            observed=f"Flagger counts a {type_} webhook without an "
             "answer as a failed check: while Pullback is unavailable, healthy canaries fail",
-            "only confirm-traffic-increase, which runs the same checks and waits",
-            f"remove this webhook, as `pullback hooks -n {canary.shown_namespace}` does",
-        )  # fmt: skip
+            expected="only confirm-traffic-increase, which runs the same checks and waits",
+            fix=f"remove this webhook, as `pullback hooks -n {canary.shown_namespace}` does",
+        )
 
 
 def _examine_timeout(canary: FlaggerCanary, index: int, webhook: Mapping[str, Any]) -> Iterator[Finding]:
@@ -197,16 +224,21 @@ def _examine_timeout(canary: FlaggerCanary, index: int, webhook: Mapping[str, An
     is_load_test = type_ == "rollout" and _runs_load_test(webhook) and not is_pullback_webhook(webhook)
     if is_load_test and timeout > _LONG_LOAD_TEST_SECONDS:
         yield fail(
-            "hooks/load-test-blocks", where, f"{name} can take {format_duration(timeout)}: Flagger waits for the "
-            "load test before it calls the rollback webhook again", "a load test in the background",
-            "let Pullback run it (load in gates.profiles), or answer before the load test ends",
-        )  # fmt: skip
+            id="hooks/load-test-blocks",
+            where=where,
+            observed=f"{name} can take {format_duration(timeout)}: Flagger waits for the "
+            "load test before it calls the rollback webhook again",
+            expected="a load test in the background",
+            fix="let Pullback run it (load in gates.profiles), or answer before the load test ends",
+        )
     elif type_ in {"event", "rollback"} and timeout > _DEFAULT_TIMEOUT_SECONDS:
         yield warn(
-            "hooks/slow", where, f"{name} can take {format_duration(timeout)}, and Flagger writes no weight in this "
-            "time",
-            f"at most {format_duration(_DEFAULT_TIMEOUT_SECONDS)}", "timeout: 5s",
-        )  # fmt: skip
+            id="hooks/slow",
+            where=where,
+            observed=f"{name} can take {format_duration(timeout)}, and Flagger writes no weight in this time",
+            expected=f"at most {format_duration(_DEFAULT_TIMEOUT_SECONDS)}",
+            fix="timeout: 5s",
+        )
 
 
 def _runs_load_test(webhook: Mapping[str, Any]) -> bool:
@@ -219,14 +251,19 @@ def _examine_total_timeout(canary: FlaggerCanary) -> Iterator[Finding]:
         return
     total = sum(
         duration_or_default(one.get("timeout"), _DEFAULT_TIMEOUT_SECONDS)
-        for one in canary.webhooks if webhook_type(one) == "rollout"
-    )  # fmt: skip
+        for one in canary.webhooks
+        if webhook_type(one) == "rollout"
+    )
     if total and total >= canary.interval:
         yield fail(
-            "hooks/rollout-over-interval", canary.locate("webhooks"), f"the timeouts of the rollout webhooks add up to "
+            id="hooks/rollout-over-interval",
+            where=canary.locate("webhooks"),
+            observed=f"the timeouts of the rollout webhooks add up to "
             f"{format_duration(total)}, but the interval is {format_duration(canary.interval)}: slow webhooks delay "
-            "the rollback webhook", "a sum below the interval", "timeout: 5s for each",
-        )  # fmt: skip
+            "the rollback webhook",
+            expected="a sum below the interval",
+            fix="timeout: 5s for each",
+        )
 
 
 # -- analysis
@@ -242,7 +279,7 @@ def examine_analysis(
     if _uses_gates(canary) or not calls_pullback(canary.webhooks, "rollback"):
         findings += _examine_weights(canary, context)
     for index, metric in enumerate(canary.metrics):
-        findings += _examine_metric(canary, index, metric, context, templates)
+        findings += _examine_metric(canary, index, metric=metric, context=context, templates=templates)
     return findings or [ok("canary/analysis", canary.locate(), "weights, thresholds and metrics are correct")]
 
 
@@ -250,8 +287,9 @@ def read_metric_templates(documents: Sequence[Document]) -> dict[tuple[str, str]
     """The queries of all MetricTemplates, by namespace and name."""
     return {
         (one.namespace, one.name): str(at(one.data, "spec", "query") or "")
-        for one in documents if one.kind == "MetricTemplate"
-    }  # fmt: skip
+        for one in documents
+        if one.kind == "MetricTemplate"
+    }
 
 
 def _examine_skipping(canary: FlaggerCanary) -> Iterator[Finding]:
@@ -260,9 +298,13 @@ def _examine_skipping(canary: FlaggerCanary) -> Iterator[Finding]:
         ANALYSIS_SKIPPED in one.annotations for one, _ in canary.parts
     ):  # a revert restores the field itself
         yield fail(
-            "canary/skip-analysis", canary.locate(), "skipAnalysis is true: Flagger promotes each revision at once, "
-            "and does not call the rollback webhook", "an analysis", "remove skipAnalysis",
-        )  # fmt: skip
+            id="canary/skip-analysis",
+            where=canary.locate(),
+            observed="skipAnalysis is true: Flagger promotes each revision at once, "
+            "and does not call the rollback webhook",
+            expected="an analysis",
+            fix="remove skipAnalysis",
+        )
 
 
 def _examine_rollback_time(canary: FlaggerCanary) -> Iterator[Finding]:
@@ -283,9 +325,12 @@ def _examine_rollback_time(canary: FlaggerCanary) -> Iterator[Finding]:
         yield ok("canary/rollback-time", where, f"{observed}; Pullback rolls back on the first alert")
         return
     yield fail(
-        "canary/rollback-time", where, observed, f"at most {format_duration(MAX_ROLLBACK_SECONDS)}",
-        "add Pullback's rollback webhook, so that alerts roll back; else interval: 15s and threshold: 3",
-    )  # fmt: skip
+        id="canary/rollback-time",
+        where=where,
+        observed=observed,
+        expected=f"at most {format_duration(MAX_ROLLBACK_SECONDS)}",
+        fix="add Pullback's rollback webhook, so that alerts roll back; else interval: 15s and threshold: 3",
+    )
 
 
 def _examine_weights(canary: FlaggerCanary, context: DoctorContext) -> Iterator[Finding]:
@@ -298,10 +343,12 @@ def _examine_weights(canary: FlaggerCanary, context: DoctorContext) -> Iterator[
     field = "stepWeights" if analysis.get("stepWeights") else "stepWeight"
     expected = [int(one) for one in context.stages]
     yield warn(
-        "canary/weights", canary.locate(field), f"weights {', '.join(f'{one:g}' for one in weights)}",
-        f"the stages of the configuration: {', '.join(map(str, expected))}",
-        f"stepWeights: {expected}, maxWeight: {expected[-1]}",
-    )  # fmt: skip
+        id="canary/weights",
+        where=canary.locate(field),
+        observed=f"weights {', '.join(f'{one:g}' for one in weights)}",
+        expected=f"the stages of the configuration: {', '.join(map(str, expected))}",
+        fix=f"stepWeights: {expected}, maxWeight: {expected[-1]}",
+    )
 
 
 def find_weights(analysis: Mapping[str, Any]) -> tuple[float, ...]:
@@ -328,9 +375,12 @@ def _examine_metric(
     name = metric.get("name") or f"metrics[{index}]"
     if query:
         yield warn(
-            "canary/inline-query", where, f"{name} has its query in the Canary, which is deprecated in Flagger",
-            "a MetricTemplate and templateRef", "move the query to a MetricTemplate",
-        )  # fmt: skip
+            id="canary/inline-query",
+            where=where,
+            observed=f"{name} has its query in the Canary, which is deprecated in Flagger",
+            expected="a MetricTemplate and templateRef",
+            fix="move the query to a MetricTemplate",
+        )
     reference = metric.get("templateRef")
     if isinstance(reference, Mapping):
         namespace = str(reference.get("namespace") or canary.namespace)
@@ -341,15 +391,23 @@ def _examine_metric(
     try:
         selectors = find_selectors_of_both_versions(syntax.parse(_fill_template(query)), context.labels)
     except PromqlError as error:
-        yield warn("canary/invalid-query", where, f"{name}: {error}", "valid PromQL", "test the query in Prometheus")
+        yield warn(
+            id="canary/invalid-query",
+            where=where,
+            observed=f"{name}: {error}",
+            expected="valid PromQL",
+            fix="test the query in Prometheus",
+        )
         return
     if selectors:
         yield fail(
-            "canary/whole-service", where, f"{name} measures {selectors[0].metric} of the whole service: at a weight "
-            "of 5%, a canary with an error rate of 5% shows as 0.25%", "a matcher for the canary's workload, version "
-            "or pods",
-            'add a matcher such as destination_workload="{{ target }}" to every selector',
-        )  # fmt: skip
+            id="canary/whole-service",
+            where=where,
+            observed=f"{name} measures {selectors[0].metric} of the whole service: at a weight "
+            "of 5%, a canary with an error rate of 5% shows as 0.25%",
+            expected="a matcher for the canary's workload, version or pods",
+            fix='add a matcher such as destination_workload="{{ target }}" to every selector',
+        )
 
 
 def _fill_template(query: str) -> str:
@@ -370,6 +428,7 @@ def find_selectors_of_both_versions(expression: Expression, labels: LabelNames) 
         return matcher.label in version_labels and bool(_STABLE_NAME.search(matcher.value))
 
     return [
-        one for one in find_selectors(expression, {})
+        one
+        for one in find_selectors(expression, {})
         if not any(map(selects_canary, one.matchers)) and not _CANARY_NAME.search(one.metric)
-    ]  # fmt: skip
+    ]

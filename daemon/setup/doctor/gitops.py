@@ -72,13 +72,16 @@ def _has_weight_in_git(canary: Canary) -> bool:
 
 def _report_ignored_weight(where: str, owner: str, route: Route) -> Finding:
     return examination.fail(
-        "gitops/ignored-weight", where,
-        f"{owner} ignores the weights of {route.ref}: a commit of weight 0 changes nothing, and a commit that removes "
+        id="gitops/ignored-weight",
+        where=where,
+        observed=f"{owner} ignores the weights of {route.ref}: a commit of weight 0 changes nothing, "
+        "and a commit that removes "
         "the canary leaves its share of the requests without pods",
-        "no ignore rule for weights that people set in Git",
-        "commit the weights that the cluster has now; then remove the rules that make it ignore the weights and the "
+        expected="no ignore rule for weights that people set in Git",
+        fix="commit the weights that the cluster has now; "
+        "then remove the rules that make it ignore the weights and the "
         "canary's replicas; for Argo CD, they can also be in the ConfigMap argocd-cm",
-    )  # fmt: skip
+    )
 
 
 def _examine_weight(canary: Canary, route: Route, owner: FieldOwner, *, is_suspended: bool) -> Finding | None:
@@ -91,22 +94,25 @@ def _examine_weight(canary: Canary, route: Route, owner: FieldOwner, *, is_suspe
             return _report_ignored_weight(where, str(owner.owner), route)
         if owner.undoes and not is_suspended:
             return examination.warn(
-                "gitops/weight",
-                where,
-                f"{owner.describe('a rollback')}: until you commit the weight 0, the failed version keeps its pods, "
+                id="gitops/weight",
+                where=where,
+                observed=f"{owner.describe('a rollback')}: until you commit the weight 0, "
+                "the failed version keeps its pods, "
                 "and gets requests for a moment after each sync",
-                "a rollback that lasts without a commit",
-                "set follow_ups.gitops: suspend, or commit the weight 0 and replicas: 0 after each rollback",
+                expected="a rollback that lasts without a commit",
+                fix="set follow_ups.gitops: suspend, or commit the weight 0 and replicas: 0 after each rollback",
             )
         return examination.ok("gitops/weight", where, f"{owner.owner} deploys the weights in Git")
     writer = canary.controller if canary.has_controller else "the stage driver"
     if owner.is_left_alone:
         return examination.ok("gitops/weight", where, f"{owner.owner} leaves the weights to {writer}")
     return examination.warn(
-        "gitops/undone-weight", where, owner.describe(f"each weight that {writer} sets"),
-        f"only {writer} sets the weights",
-        _describe_rule(canary, owner, route.api_version.rpartition("/")[0], find_weight_fields(route, canary)),
-    )  # fmt: skip
+        id="gitops/undone-weight",
+        where=where,
+        observed=owner.describe(f"each weight that {writer} sets"),
+        expected=f"only {writer} sets the weights",
+        fix=_describe_rule(canary, owner, route.api_version.rpartition("/")[0], find_weight_fields(route, canary)),
+    )
 
 
 def _examine_replicas(canary: Canary, owner: FieldOwner | None) -> Finding | None:
@@ -115,31 +121,37 @@ def _examine_replicas(canary: Canary, owner: FieldOwner | None) -> Finding | Non
         return None
     writer = canary.controller if canary.has_controller else "Pullback"
     return examination.warn(
-        "gitops/undone-replicas", f"cluster {owner.target} spec.replicas",
-        owner.describe(f"each scale-down of the canary by {writer}") + ", so pods that cause an outage come back",
-        "a failed version has no pods",
-        _describe_rule(canary, owner, "apps", (owner.pointer,)),
-    )  # fmt: skip
+        id="gitops/undone-replicas",
+        where=f"cluster {owner.target} spec.replicas",
+        observed=owner.describe(f"each scale-down of the canary by {writer}")
+        + ", so pods that cause an outage come back",
+        expected="a failed version has no pods",
+        fix=_describe_rule(canary, owner, "apps", (owner.pointer,)),
+    )
 
 
 def _examine_selector(canary: Canary, owner: FieldOwner) -> Finding | None:
     if not owner.undoes:
         return None
     return examination.warn(
-        "gitops/undone-selector", f"cluster {owner.target} spec.selector",
-        owner.describe("the selector that Argo Rollouts sets"), "the Service selects the pods of one version",
-        _describe_rule(canary, owner, "", (owner.pointer,)),
-    )  # fmt: skip
+        id="gitops/undone-selector",
+        where=f"cluster {owner.target} spec.selector",
+        observed=owner.describe("the selector that Argo Rollouts sets"),
+        expected="the Service selects the pods of one version",
+        fix=_describe_rule(canary, owner, "", (owner.pointer,)),
+    )
 
 
 def _examine_pause(owner: FieldOwner | None) -> Finding | None:
     if owner is None or owner.undo is Undo.NEVER:
         return None
     return examination.warn(
-        "gitops/undone-pause", f"cluster {owner.target} spec.paused",
-        owner.describe("the pause of a warning or a person"), "Git does not state spec.paused",
-        git_changes.plan_pause(owner).advice,
-    )  # fmt: skip
+        id="gitops/undone-pause",
+        where=f"cluster {owner.target} spec.paused",
+        observed=owner.describe("the pause of a warning or a person"),
+        expected="Git does not state spec.paused",
+        fix=git_changes.plan_pause(owner).advice,
+    )
 
 
 def _describe_rule(canary: Canary, owner: FieldOwner, group: str, fields: tuple[str, ...]) -> str:

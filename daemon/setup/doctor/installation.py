@@ -16,10 +16,15 @@ from daemon.util import errors
 def examine_settings(settings: Settings) -> list[Finding]:
     if not settings.rollback.dry_run:
         return []
-    return [warn(
-        "settings/dry-run", "configuration rollback.dry_run", "dry run: Pullback rolls back no canary", "false",
-        "remove the setting when `pullback history` shows the rollbacks that you expect",
-    )]  # fmt: skip
+    return [
+        warn(
+            id="settings/dry-run",
+            where="configuration rollback.dry_run",
+            observed="dry run: Pullback rolls back no canary",
+            expected="false",
+            fix="remove the setting when `pullback history` shows the rollbacks that you expect",
+        )
+    ]
 
 
 async def examine_definitions(client: KubernetesClient) -> list[Finding]:
@@ -31,13 +36,27 @@ async def examine_definitions(client: KubernetesClient) -> list[Finding]:
         return [not_checked("cluster/definitions", "cluster", str(error))]
     expected = f"schema version {definitions.SCHEMA_VERSION}"
     if problem:
-        return [fail("cluster/definitions", "cluster", problem, expected, definitions.UPDATE_COMMAND)]
+        return [
+            fail(
+                id="cluster/definitions",
+                where="cluster",
+                observed=problem,
+                expected=expected,
+                fix=definitions.UPDATE_COMMAND,
+            )
+        ]
     return [ok("cluster/definitions", "cluster", "the custom resource definitions are current")]
 
 
 def examine_annotations(document: Document) -> list[Finding]:
     return [
-        warn("annotations/unreadable", document.locate("metadata", "annotations"), one, "a valid value", "correct it")
+        warn(
+            id="annotations/unreadable",
+            where=document.locate("metadata", "annotations"),
+            observed=one,
+            expected="a valid value",
+            fix="correct it",
+        )
         for one in annotations.describe_unreadable(document.annotations)
     ]
 
@@ -46,7 +65,11 @@ def examine_kinds(documents: Sequence[Document]) -> list[Finding]:
     known = {one.lower(): one for one in (*ROUTE_KINDS, "Canary", "Rollout", "DestinationRule", "PrometheusRule")}
     return [
         fail(
-            "files/unknown-kind", one.locate("kind"), "the object is not recognised", known[similar], "correct the kind"
+            id="files/unknown-kind",
+            where=one.locate("kind"),
+            observed="the object is not recognised",
+            expected=known[similar],
+            fix="correct the kind",
         )
         for one in documents
         if one.kind not in known.values()

@@ -123,10 +123,14 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
         findings += problems
         alertmanager_configs = alertmanager_configs or found  # all replicas have the same configuration
     if not settings.alert_polling.alertmanager_urls:
-        findings.append(not_checked(
-            "endpoints/not-checked", "alert_polling.alertmanager_urls", "the URL of Alertmanager is not configured",
-            "set alert_polling.alertmanager_urls, or pass its configuration with --alertmanager",
-        ))  # fmt: skip
+        findings.append(
+            not_checked(
+                "endpoints/not-checked",
+                "alert_polling.alertmanager_urls",
+                "the URL of Alertmanager is not configured",
+                "set alert_polling.alertmanager_urls, or pass its configuration with --alertmanager",
+            )
+        )
     prometheus_documents: list[Document] = []
     series: rule_series.Series = {}
     urls = dict.fromkeys(filter(None, (settings.gates.prometheus_url, settings.proof.prometheus_url)))
@@ -145,10 +149,14 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
         if url == settings.proof.prometheus_url:
             findings += await _examine_known_metrics(settings, api) or await _examine_metrics(settings.proof, api)
     if not urls:
-        findings.append(not_checked(
-            "endpoints/not-checked", "proof.prometheus_url", "the URL of Prometheus is not configured",
-            "set proof.prometheus_url, or pass the rules with --rules",
-        ))  # fmt: skip
+        findings.append(
+            not_checked(
+                "endpoints/not-checked",
+                "proof.prometheus_url",
+                "the URL of Prometheus is not configured",
+                "set proof.prometheus_url, or pass the rules with --rules",
+            )
+        )
     return LiveDocuments((*prometheus_documents, *alertmanager_configs), tuple(findings), replicas, series)
 
 
@@ -163,8 +171,19 @@ async def _read_alertmanager(
         headers = polling.access.read_headers("Alertmanager")
         tls = polling.access.read_tls("Alertmanager")
     except (errors.ExternalError, OSError, UnicodeDecodeError) as error:
-        return [], [fail("endpoints/credentials", "alert_polling", str(error), "a readable file",
-                         "run this command in the pod of the daemon, which has the secrets")], 0  # fmt: skip
+        return (
+            [],
+            [
+                fail(
+                    id="endpoints/credentials",
+                    where="alert_polling",
+                    observed=str(error),
+                    expected="a readable file",
+                    fix="run this command in the pod of the daemon, which has the secrets",
+                )
+            ],
+            0,
+        )
     answer = await get(session, f"{url}/api/v2/status", headers, tls=tls)
     status = answer.json()
     finding = _examine_answer("Alertmanager", url, answer, _read_text(status, "versionInfo", "version"))
@@ -201,12 +220,22 @@ async def _read_prometheus(url: str, api: PrometheusApi) -> tuple[list[Document]
         _examine_answer("Prometheus", url, answer, _read_text(answer.json(), "data", "version") if found else "")
     ]
     if not found:
-        findings.append(not_checked("prometheus/not-checked", shown, "the server does not show its scrape interval and "
-                                    "its Alertmanagers"))  # fmt: skip
+        findings.append(
+            not_checked(
+                "prometheus/not-checked", shown, "the server does not show its scrape interval and its Alertmanagers"
+            )
+        )
     rules = await _get_from_prometheus(api, "rules")
     if rules.status != 200:
-        findings.append(warn("endpoints/no-rules", f"{shown}/api/v1/rules", rules.error, "the active alert rules",
-                             "allow requests to /api/v1/rules"))  # fmt: skip
+        findings.append(
+            warn(
+                id="endpoints/no-rules",
+                where=f"{shown}/api/v1/rules",
+                observed=rules.error,
+                expected="the active alert rules",
+                fix="allow requests to /api/v1/rules",
+            )
+        )
         return found, findings
     return [
         *found,
@@ -217,23 +246,48 @@ async def _read_prometheus(url: str, api: PrometheusApi) -> tuple[list[Document]
 def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Finding:
     where = hide_credentials(url)
     if answer.is_unresolved and not cluster_state.runs_in_pod():
-        return not_checked("endpoints/not-checked", where, f"{name} has a host name that does not exist outside of the "
-                           "cluster", cluster_state.RUN_IN_POD)  # fmt: skip
+        return not_checked(
+            "endpoints/not-checked",
+            where,
+            f"{name} has a host name that does not exist outside of the cluster",
+            cluster_state.RUN_IN_POD,
+        )
     if answer.problem:
-        return fail("endpoints/unreachable", where, f"cannot reach {name} from here: {answer.problem}", "an answer",
-                    "check the host name and the NetworkPolicy, or run this command in the cluster")  # fmt: skip
+        return fail(
+            id="endpoints/unreachable",
+            where=where,
+            observed=f"cannot reach {name} from here: {answer.problem}",
+            expected="an answer",
+            fix="check the host name and the NetworkPolicy, or run this command in the cluster",
+        )
     if answer.status in {401, 403}:
-        return fail("endpoints/credentials", where, f"{name} answers {answer.status}", "valid credentials",
-                    "Alertmanager: set alert_polling.bearer_token_file or alert_polling.password_file. Prometheus: "
-                    "set prometheus.bearer_token_file, prometheus.password_file or prometheus.headers")  # fmt: skip
+        return fail(
+            id="endpoints/credentials",
+            where=where,
+            observed=f"{name} answers {answer.status}",
+            expected="valid credentials",
+            fix="Alertmanager: set alert_polling.bearer_token_file or alert_polling.password_file. Prometheus: "
+            "set prometheus.bearer_token_file, prometheus.password_file or prometheus.headers",
+        )
     if answer.status != 200:
-        return fail("endpoints/unexpected-status", where, f"{name} answers {answer.status}", "200",
-                    "check the URL, including its path prefix")  # fmt: skip
+        return fail(
+            id="endpoints/unexpected-status",
+            where=where,
+            observed=f"{name} answers {answer.status}",
+            expected="200",
+            fix="check the URL, including its path prefix",
+        )
     parsed = _VERSION.search(version)
     minimum = _MIN_VERSIONS[name]
     if parsed and (int(parsed[1]), int(parsed[2])) < minimum:
         expected = f"{'.'.join(map(str, minimum))} or newer"
-        return warn("endpoints/old-version", where, f"{name} {version}", expected, "install a newer version")
+        return warn(
+            id="endpoints/old-version",
+            where=where,
+            observed=f"{name} {version}",
+            expected=expected,
+            fix="install a newer version",
+        )
     reached = f"{name} {version or '(unknown version)'}"
     if not cluster_state.runs_in_pod():
         reached += f" answers this command, but a policy can refuse the daemon; try {cluster_state.RUN_IN_POD}"
@@ -264,7 +318,15 @@ async def _examine_clusters(api: PrometheusApi) -> list[Finding]:
         return []
     observed = f"{api.name} has {len(clusters)} clusters, so an alert about another one can roll back a canary here"
     fix = "run `pullback protect --all`, or set the labels yourself"
-    return [warn("prometheus/shared", "correlation.external_labels", observed, "the labels of this cluster", fix)]
+    return [
+        warn(
+            id="prometheus/shared",
+            where="correlation.external_labels",
+            observed=observed,
+            expected="the labels of this cluster",
+            fix=fix,
+        )
+    ]
 
 
 async def _examine_known_metrics(settings: Settings, api: PrometheusApi) -> list[Finding]:
@@ -280,7 +342,7 @@ async def _examine_known_metrics(settings: Settings, api: PrometheusApi) -> list
     observed = "Prometheus has no known metric of requests"
     expected = "a metric for the proof of 0% and for charts"
     fix = "send some requests and run `pullback protect --all`, or name your metric in detection.metrics"
-    return [warn("endpoints/no-metric", "proof.prometheus_url", observed, expected, fix)]
+    return [warn(id="endpoints/no-metric", where="proof.prometheus_url", observed=observed, expected=expected, fix=fix)]
 
 
 async def _examine_metrics(proof: ProofSettings, api: PrometheusApi) -> list[Finding]:
@@ -295,14 +357,27 @@ async def _examine_metrics(proof: ProofSettings, api: PrometheusApi) -> list[Fin
         if answer.is_unresolved:
             break  # _examine_answer reports this
         if answer.status != 200:
-            findings.append(warn("endpoints/metric-unknown", where, f"cannot look up metric {name}: {answer.error}",
-                                 "an answer", "allow requests to /api/v1/label/__name__/values"))  # fmt: skip
+            findings.append(
+                warn(
+                    id="endpoints/metric-unknown",
+                    where=where,
+                    observed=f"cannot look up metric {name}: {answer.error}",
+                    expected="an answer",
+                    fix="allow requests to /api/v1/label/__name__/values",
+                )
+            )
         elif answer.json().get("data"):
             findings.append(ok("endpoints/metric", where, f"Prometheus has metric {name}"))
         else:
-            findings.append(warn("endpoints/no-metric", where, f"Prometheus has no metric {name}",
-                                 "the metric that counts requests in your mesh",
-                                 "use it in proof.prometheus_query, or leave proof.prometheus_url empty"))  # fmt: skip
+            findings.append(
+                warn(
+                    id="endpoints/no-metric",
+                    where=where,
+                    observed=f"Prometheus has no metric {name}",
+                    expected="the metric that counts requests in your mesh",
+                    fix="use it in proof.prometheus_query, or leave proof.prometheus_url empty",
+                )
+            )
     return findings
 
 
@@ -335,9 +410,13 @@ async def _examine_notifier(name: str, given: Mapping[str, Any]) -> Finding:
         is_about_files = all("expected a readable file" in line for line in str(error).splitlines())
         if is_about_files and (unread := _examine_pod_files(where, given, "channels")):
             return unread[0]
-        return fail("channels/invalid", where, str(error), "valid options, and readable secret files",
-                    "correct the named field, or run this command in the pod of the daemon, which has the "
-                    "secrets")  # fmt: skip
+        return fail(
+            id="channels/invalid",
+            where=where,
+            observed=str(error),
+            expected="valid options, and readable secret files",
+            fix="correct the named field, or run this command in the pod of the daemon, which has the secrets",
+        )
     ((_, parsed),) = entries.values()
     url = str(getattr(parsed, "url", "") or getattr(parsed, "api_url", ""))
     if not url:
@@ -359,8 +438,13 @@ async def _examine_host(where: str, url: str) -> Finding:
         if isinstance(error, socket.gaierror) and is_service and not cluster_state.runs_in_pod():
             reason = f"the name {host} does not exist outside of the cluster"
             return not_checked("channels/not-checked", where, reason, cluster_state.RUN_IN_POD)
-        return fail("channels/unreachable", where, f"cannot connect to {host}:{port} from here: {problem}",
-                    "a connection", "check the host name, the NetworkPolicy and the firewall")  # fmt: skip
+        return fail(
+            id="channels/unreachable",
+            where=where,
+            observed=f"cannot connect to {host}:{port} from here: {problem}",
+            expected="a connection",
+            fix="check the host name, the NetworkPolicy and the firewall",
+        )
     writer.close()
     with contextlib.suppress(OSError, TimeoutError):  # the connection has already proved what is examined
         await asyncio.wait_for(writer.wait_closed(), 1)
@@ -375,26 +459,61 @@ _WATCHDOG_AGE = re.compile(r"^pullback_watchdog_age_seconds (?P<age>\S+)", re.MU
 
 async def examine_daemon(settings: Settings, session: aiohttp.ClientSession, url: str | None) -> list[Finding]:
     if url is None:
-        return [not_checked(
-            "daemon/not-checked", "daemon", "no --daemon-url", "kubectl -n pullback port-forward deployment/pullback "
-            "8080, then pullback doctor --daemon-url http://127.0.0.1:8080",
-        )]  # fmt: skip
+        return [
+            not_checked(
+                "daemon/not-checked",
+                "daemon",
+                "no --daemon-url",
+                "kubectl -n pullback port-forward deployment/pullback "
+                "8080, then pullback doctor --daemon-url http://127.0.0.1:8080",
+            )
+        ]
     ready_url = f"{url.rstrip('/')}/readyz"
     metrics_url = f"{url.rstrip('/')}/metrics"
     ready = await get(session, ready_url)
     if ready.problem:
-        return [fail("daemon/unreachable", ready_url, ready.problem, "a running daemon",
-                     "check that it runs; from outside the cluster, use kubectl port-forward")]  # fmt: skip
+        return [
+            fail(
+                id="daemon/unreachable",
+                where=ready_url,
+                observed=ready.problem,
+                expected="a running daemon",
+                fix="check that it runs; from outside the cluster, use kubectl port-forward",
+            )
+        ]
     findings = []
     message = ready.text.strip()[:_MAX_SHOWN_CHARACTERS]
     if ready.status != 200:
-        findings.append(fail("daemon/not-ready", ready_url, f"HTTP {ready.status}: {message}", "HTTP 200",
-                             "correct the reported problem"))  # fmt: skip
+        findings.append(
+            fail(
+                id="daemon/not-ready",
+                where=ready_url,
+                observed=f"HTTP {ready.status}: {message}",
+                expected="HTTP 200",
+                fix="correct the reported problem",
+            )
+        )
     elif "warning" in ready.text:
-        findings.append(warn("daemon/warning", ready_url, message, "no warning", "correct the reported problem"))
+        findings.append(
+            warn(
+                id="daemon/warning",
+                where=ready_url,
+                observed=message,
+                expected="no warning",
+                fix="correct the reported problem",
+            )
+        )
     metrics = await get(session, metrics_url)
     if metrics.status != 200:
-        findings.append(warn("daemon/no-metrics", metrics_url, metrics.error, "metrics", "use the port for metrics"))
+        findings.append(
+            warn(
+                id="daemon/no-metrics",
+                where=metrics_url,
+                observed=metrics.error,
+                expected="metrics",
+                fix="use the port for metrics",
+            )
+        )
         return findings
     return [*findings, *_examine_ages(metrics_url, metrics.text, settings)]
 
@@ -405,13 +524,19 @@ def _examine_ages(where: str, metrics: str, settings: Settings) -> Iterator[Find
     stale = {kind: age for kind, age in ages.items() if not age <= maximum}  # NaN: nothing received yet
     for kind, age in sorted(stale.items()):
         yield fail(
-            "daemon/stale-watch", where, f"the watch of {kind} has received nothing for {age:.0f} s",
-            f"at most {format_duration(maximum)}", "check its permission to list and watch, and its connection to "
-            "the API server",
-        )  # fmt: skip
+            id="daemon/stale-watch",
+            where=where,
+            observed=f"the watch of {kind} has received nothing for {age:.0f} s",
+            expected=f"at most {format_duration(maximum)}",
+            fix="check its permission to list and watch, and its connection to the API server",
+        )
     if not ages:
         yield warn(
-            "daemon/no-metrics", where, "no metric pullback_watch_age_seconds", "metrics of Pullback", "check the URL"
+            id="daemon/no-metrics",
+            where=where,
+            observed="no metric pullback_watch_age_seconds",
+            expected="metrics of Pullback",
+            fix="check the URL",
         )
     elif not stale:
         yield ok("daemon/watches", where, f"{len(ages)} watches; oldest message {max(ages.values()):.0f} s ago")
@@ -419,12 +544,12 @@ def _examine_ages(where: str, metrics: str, settings: Settings) -> Iterator[Find
     timeout = settings.policy.watchdog_timeout
     if watchdog and settings.policy.watchdog_alertname and not float(watchdog["age"]) <= timeout:
         yield fail(
-            "daemon/no-watchdog",
-            where,
-            f"this replica received {settings.policy.watchdog_alertname} {watchdog['age']} s "
+            id="daemon/no-watchdog",
+            where=where,
+            observed=f"this replica received {settings.policy.watchdog_alertname} {watchdog['age']} s "
             "ago. If the other replicas did not receive it either, alerts do not reach Pullback",
-            f"at most {format_duration(timeout)}",
-            "check the alert rule, the route and the log of Alertmanager, and the credentials of the webhook",
+            expected=f"at most {format_duration(timeout)}",
+            fix="check the alert rule, the route and the log of Alertmanager, and the credentials of the webhook",
         )
 
 
@@ -459,19 +584,29 @@ async def _examine_webhook_url(session: aiohttp.ClientSession, url: str, where: 
     shown = hide_credentials(url)
     if answer.problem:
         return warn(
-            "hooks/unreachable", where, f"{shown}: {answer.problem}", "an answer",
-            "run this command in the cluster, where the name of the Service is known; then check the Service and its "
+            id="hooks/unreachable",
+            where=where,
+            observed=f"{shown}: {answer.problem}",
+            expected="an answer",
+            fix="run this command in the cluster, where the name of the Service is known; "
+            "then check the Service and its "
             "NetworkPolicy",
-        )  # fmt: skip
+        )
     if 300 <= answer.status < 400:
         return fail(
-            "hooks/redirected", where, f"{shown} redirects to {hide_credentials(answer.location)} ({answer.status}). "
+            id="hooks/redirected",
+            where=where,
+            observed=f"{shown} redirects to {hide_credentials(answer.location)} ({answer.status}). "
             "Flagger follows redirects, and a login page that answers 200 rolls back every canary",
-            "no redirect", "use the URL of Pullback's Service",
-        )  # fmt: skip
+            expected="no redirect",
+            fix="use the URL of Pullback's Service",
+        )
     if answer.status not in _EXPECTED_STATUSES:
         return fail(
-            "hooks/unexpected-status", where, f"{shown} answers {answer.status} to a GET without credentials",
-            "405, as Pullback answers", "use the URL of Pullback's Service",
-        )  # fmt: skip
+            id="hooks/unexpected-status",
+            where=where,
+            observed=f"{shown} answers {answer.status} to a GET without credentials",
+            expected="405, as Pullback answers",
+            fix="use the URL of Pullback's Service",
+        )
     return None

@@ -64,7 +64,7 @@ async def examine(
         root = settings.kubernetes.istio_root_namespace
         refused = []
         if not is_in_mesh(own):
-            async for name, pod, port in _find_targets(settings, client, store, canaries, urls):
+            async for name, pod, port in _find_targets(settings, client, store=store, canaries=canaries, urls=urls):
                 if refuses_plaintext(pod, port, policies, root):
                     refused.append(f"Pullback to {name}")
         elif refuses_plaintext(own, _OWN_PORT, policies, root):
@@ -75,7 +75,16 @@ async def examine(
     except errors.ExternalError:
         return []
     fix = _ADMIT if is_in_mesh(own) else _JOIN
-    return [warn("mesh/mtls", "cluster", f"STRICT mTLS refuses the connection from {one}", "", fix) for one in refused]
+    return [
+        warn(
+            id="mesh/mtls",
+            where="cluster",
+            observed=f"STRICT mTLS refuses the connection from {one}",
+            expected="",
+            fix=fix,
+        )
+        for one in refused
+    ]
 
 
 async def _find_targets(

@@ -32,21 +32,29 @@ def examine(document: Document, alerts: Sequence[tuple[str, Mapping[str, str]]],
 
     if lost := next(filter(None, map(find_lost, _UNRELATED)), ""):
         yield fail(
-            "alertmanager/takes-other-alerts", where, f"Pullback's route also matches alerts such as DatabaseDown, so "
-            f"they no longer reach {lost}", "no effect on other alerts",
-            """add the matcher 'alertname=~"Canary.+|PullbackDrill|Watchdog"' to Pullback's outermost route""",
-        )  # fmt: skip
+            id="alertmanager/takes-other-alerts",
+            where=where,
+            observed=f"Pullback's route also matches alerts such as DatabaseDown, so they no longer reach {lost}",
+            expected="no effect on other alerts",
+            fix="""add the matcher 'alertname=~"Canary.+|PullbackDrill|Watchdog"' to Pullback's outermost route""",
+        )
     elif isinstance(document, OperatorConfig):
         yield not_checked(
-            "alertmanager/operator", where, "the operator merges this route with yours, and can add a matcher for its "
-            "namespace. Alerts that match it no longer reach your default receiver", "add a last route to your own "
+            "alertmanager/operator",
+            where,
+            "the operator merges this route with yours, and can add a matcher for its "
+            "namespace. Alerts that match it no longer reach your default receiver",
+            "add a last route to your own "
             f"configuration: {_LAST_ROUTE}. Then run this command without files, or with the merged configuration",
-        )  # fmt: skip
+        )
     elif taken := next(((name, lost) for name, labels in alerts if (lost := find_lost(labels))), None):
         yield warn(
-            "alertmanager/takes-alerts", where, f"because of Pullback's route, {taken[0]} no longer reaches {taken[1]}",
-            "the same receivers as without Pullback", f"`continue: true`, and this last route: {_LAST_ROUTE}",
-        )  # fmt: skip
+            id="alertmanager/takes-alerts",
+            where=where,
+            observed=f"because of Pullback's route, {taken[0]} no longer reaches {taken[1]}",
+            expected="the same receivers as without Pullback",
+            fix=f"`continue: true`, and this last route: {_LAST_ROUTE}",
+        )
     if not polls or alert_delivery.find_own_receivers(config):  # else the drill silences its alert
         yield from _examine_drill(document)
 
@@ -56,10 +64,13 @@ def _examine_drill(document: Document) -> Iterator[Finding]:
     drill = {"alertname": DRILL_ALERTNAME, "severity": "critical", "namespace": UNKNOWN}
     if notified := alert_delivery.find_notified(config, alert_delivery.choose_drill_labels(config, drill)):
         yield warn(
-            "alertmanager/drill-notifies", document.locate("route"), f"the alert of `pullback drill` reaches "
-            f"{', '.join(sorted(notified))}", "a drill that notifies nobody", "below Pullback's route, add a route for "
+            id="alertmanager/drill-notifies",
+            where=document.locate("route"),
+            observed=f"the alert of `pullback drill` reaches {', '.join(sorted(notified))}",
+            expected="a drill that notifies nobody",
+            fix="below Pullback's route, add a route for "
             f'alertname="{DRILL_ALERTNAME}" to a receiver without a configuration',
-        )  # fmt: skip
+        )
 
 
 def _without_pullback(route: Mapping[str, Any], config: Mapping[str, Any]) -> Mapping[str, Any]:

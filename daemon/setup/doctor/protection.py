@@ -20,15 +20,25 @@ def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: b
         found = protection.evaluate(canary, now, is_running=is_running)
         where = f"cluster {canary.ref}"
         for why, step in failed_builds.list_causes(canary):
-            yield warn("protection/failed-build", where, why, "that a rollback takes the build from users", step.text)
+            yield warn(
+                id="protection/failed-build",
+                where=where,
+                observed=why,
+                expected="that a rollback takes the build from users",
+                fix=step.text,
+            )
         if found.signals:
             yield ok("protection/protected", where, _describe(found))
         elif not protection.is_expected(canary):
             others.append(canary.ref)
         elif found.state is protection.State.UNKNOWN:
-            yield warn("protection/unknown", where, found.detail, "a working signal", found.fix)
+            yield warn(
+                id="protection/unknown", where=where, observed=found.detail, expected="a working signal", fix=found.fix
+            )
         else:
-            yield fail("protection/missing", where, found.detail, "a working signal", found.fix)
+            yield fail(
+                id="protection/missing", where=where, observed=found.detail, expected="a working signal", fix=found.fix
+            )
     if others:
         reason = f"Pullback has no evidence about {abridge(others, 1)}"
         yield not_checked("protection/not-checked", "cluster", reason, f"pullback protect {others[0]}")
@@ -48,7 +58,13 @@ def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:
     canaries = (one for one in store.canaries() if not one.is_drill and (has_channels or protection.is_expected(one)))
     if silent := sorted(one.ref for one in canaries if not settings.recipients(one, store.workload(one))):
         observed = f"nobody would be notified of a rollback of {', '.join(map(str, silent))}"
-        yield warn("channels/nobody", "notices.channels", observed, "", "add a channel that selects each canary")
+        yield warn(
+            id="channels/nobody",
+            where="notices.channels",
+            observed=observed,
+            expected="",
+            fix="add a channel that selects each canary",
+        )
 
 
 def examine_webhook_calls(store: Store, now: datetime.datetime, *, is_running: bool) -> Iterator[Finding]:
@@ -57,7 +73,13 @@ def examine_webhook_calls(store: Store, now: datetime.datetime, *, is_running: b
         workloads = store.workloads(canary.workload_namespace)
         if found := find_silence(canary, workloads, store.revisions(canary.ref), now):
             remedy = found.remedy if is_running else "No daemon runs. Start it."
-            yield fail("hooks/unreached", f"cluster {canary.ref}", found.problem, "a call per interval", remedy)
+            yield fail(
+                id="hooks/unreached",
+                where=f"cluster {canary.ref}",
+                observed=found.problem,
+                expected="a call per interval",
+                fix=remedy,
+            )
 
 
 def relax_budget(findings: Sequence[Finding]) -> list[Finding]:
@@ -65,6 +87,7 @@ def relax_budget(findings: Sequence[Finding]) -> list[Finding]:
     states = {one.id for one in findings if one.id.startswith("protection/")}
     return [
         dataclasses.replace(one, severity=FindingSeverity.WARN)
-        if one.id == "budget/over" and states - {"protection/not-checked"} == {"protection/protected"} else one
+        if one.id == "budget/over" and states - {"protection/not-checked"} == {"protection/protected"}
+        else one
         for one in findings
-    ]  # fmt: skip
+    ]

@@ -24,7 +24,15 @@ def unquote(found: Sequence[Document]) -> tuple[list[Document], list[Finding]]:
         if not (isinstance(value, str) and _NUMERIC_FIELD.fullmatch(field) and _NUMBER.fullmatch(value)):
             return value
         observed = f'{field} is the text "{value}"'
-        findings.append(warn("files/quoted-number", document.locate(*path), observed, "a number", "remove the quotes"))
+        findings.append(
+            warn(
+                id="files/quoted-number",
+                where=document.locate(*path),
+                observed=observed,
+                expected="a number",
+                fix="remove the quotes",
+            )
+        )
         return float(value) if "." in value else int(value)
 
     return [dataclasses.replace(one, data=convert(one, one.data, (), "")) for one in found], findings

@@ -31,26 +31,31 @@ _MESH_GATEWAY = "mesh"
 
 
 def examine_routes(
-    documents: Sequence[Document], context: DoctorContext, other_writer: str = "",
+    documents: Sequence[Document],
+    context: DoctorContext,
+    other_writer: str = "",
     shared_paths: Mapping[RouteRef, frozenset[str]] | None = None,
-) -> list[Finding]:  # fmt: skip
+) -> list[Finding]:
     """Examines each object by itself.
 
     ``other_writer`` names what changes the weights in a rollback, if it is not Pullback. It changes weights only.
     ``shared_paths``: see ``DocumentStore.find_shared_paths``.
     """
     findings = [
-        *_find_duplicate_hosts(documents), *_find_duplicate_objects(documents), *_find_missing_subsets(documents),
-    ]  # fmt: skip
+        *_find_duplicate_hosts(documents),
+        *_find_duplicate_objects(documents),
+        *_find_missing_subsets(documents),
+    ]
     for document in documents:
         if document.kind not in _KINDS_WITH_RULE_CHECKS:
             continue
         ref = RouteRef(document.kind, document.namespace, document.name)
         shared = (shared_paths or {}).get(ref, frozenset())
         problems = [
-            *_examine_rules(document, context, other_writer, shared), *_examine_writability(document, context),
+            *_examine_rules(document, context, other_writer, shared),
+            *_examine_writability(document, context),
             *_examine_version(document),
-        ]  # fmt: skip
+        ]
         findings += problems or [ok("routes/weights", document.locate(), "every rule has correct weights")]
     return findings
 
@@ -76,10 +81,12 @@ def _find_duplicate_hosts(documents: Sequence[Document]) -> Iterator[Finding]:
             is_mesh = host.endswith(f" {_MESH_GATEWAY}")
             effect = "Istio uses only one of them" if is_mesh else "Istio merges their rules in an undefined order"
             yield (fail if is_mesh else warn)(
-                "routes/duplicate-host", list(objects.values())[-1].locate("spec", "hosts"),
-                f"several VirtualServices have the host {host}: {', '.join(names)}. {effect}",
-                "one VirtualService for each host", "merge their rules into one object, the most specific match first",
-            )  # fmt: skip
+                id="routes/duplicate-host",
+                where=list(objects.values())[-1].locate("spec", "hosts"),
+                observed=f"several VirtualServices have the host {host}: {', '.join(names)}. {effect}",
+                expected="one VirtualService for each host",
+                fix="merge their rules into one object, the most specific match first",
+            )
 
 
 def _find_duplicate_objects(documents: Sequence[Document]) -> Iterator[Finding]:
@@ -90,10 +97,13 @@ def _find_duplicate_objects(documents: Sequence[Document]) -> Iterator[Finding]:
         first = first_documents.setdefault((document.kind, document.namespace, document.name), document)
         if first is not document and first.data != document.data:
             yield warn(
-                "routes/duplicate-object", document.locate(), f"{first.locate()} is the same object with other "
-                "content: the one that is applied last replaces the other", "one document for each object", "remove "
-                "one of them",
-            )  # fmt: skip
+                id="routes/duplicate-object",
+                where=document.locate(),
+                observed=f"{first.locate()} is the same object with other "
+                "content: the one that is applied last replaces the other",
+                expected="one document for each object",
+                fix="remove one of them",
+            )
 
 
 def _find_missing_subsets(documents: Sequence[Document]) -> Iterator[Finding]:
@@ -113,10 +123,12 @@ def _find_missing_subsets(documents: Sequence[Document]) -> Iterator[Finding]:
                 subset = destination.get("subset")
                 if subset and host in subsets and subset not in subsets[host]:
                     yield fail(
-                        "routes/no-subset", document.locate(*path, "route", index), f"no DestinationRule defines "
-                        f"subset {subset} of {host}: requests get 503", f"one of {', '.join(sorted(subsets[host]))}",
-                        f"add subset {subset} to the DestinationRule of {host}",
-                    )  # fmt: skip
+                        id="routes/no-subset",
+                        where=document.locate(*path, "route", index),
+                        observed=f"no DestinationRule defines subset {subset} of {host}: requests get 503",
+                        expected=f"one of {', '.join(sorted(subsets[host]))}",
+                        fix=f"add subset {subset} to the DestinationRule of {host}",
+                    )
 
 
 # -- one object
@@ -142,9 +154,12 @@ def _examine_rules(
         name = format_path(path[1:])
         if document.kind in _GATEWAY_KINDS and entries and all(one.get("weight") == 0 for one in entries):
             yield warn(
-                "routes/no-weight", where, f"all backends of {name} have weight 0: its requests get errors",
-                "a backend with a weight above 0", "set a weight for the stable Service, or remove the rule",
-            )  # fmt: skip
+                id="routes/no-weight",
+                where=where,
+                observed=f"all backends of {name} have weight 0: its requests get errors",
+                expected="a backend with a weight above 0",
+                fix="set a weight for the stable Service, or remove the rule",
+            )
         elif not any(map(_is_canary, entries)):
             continue
         elif len(entries) > 1:
@@ -152,11 +167,14 @@ def _examine_rules(
                 yield from _examine_weights(where, entries, _assume_backends(_parse(document, context)).stable)
         elif not other_writer and name in shared_paths:
             yield warn(
-                "routes/no-stable-service", where, f"{name} sends requests only to the canary, and no Service "
+                id="routes/no-stable-service",
+                where=where,
+                observed=f"{name} sends requests only to the canary, and no Service "
                 "selects only the stable pods: a rollback sends the requests to both versions until the canary is "
                 "scaled down",
-                "a Service for the stable pods", f"create it, and name it here: {STABLE_ANNOTATION}: SERVICE",
-            )  # fmt: skip
+                expected="a Service for the stable pods",
+                fix=f"create it, and name it here: {STABLE_ANNOTATION}: SERVICE",
+            )
         elif is_supported:
             yield _examine_single_destination(
                 where, name, body, is_closed=name in closed_paths and not other_writer, other_writer=other_writer
@@ -169,17 +187,22 @@ def _examine_weights(where: str, entries: Sequence[Mapping[str, Any]], stable: f
     numbers = [one for one in weights if isinstance(one, int)]
     if len(numbers) == len(weights) and sum(numbers) != 100:
         yield warn(
-            "routes/weight-sum", where, f"the sum of the weights is {sum(numbers)}", "100, so that weights are "
-            "percentages",
-            "stable weight = 100 - canary weight",
-        )  # fmt: skip
+            id="routes/weight-sum",
+            where=where,
+            observed=f"the sum of the weights is {sum(numbers)}",
+            expected="100, so that weights are percentages",
+            fix="stable weight = 100 - canary weight",
+        )
     names = [list(filter(None, (backend.service, backend.subset))) for backend in stable]
     if not any(_is_stable(entry) or list(_iterate_names(entry)) in names for entry in entries):
         yield fail(
-            "routes/no-stable", where, "this rule has the canary and other destinations, but not the stable version: a "
-            "rollback cannot move the canary's requests", "the stable version among the destinations",
-            "add the stable Service or subset to this rule",
-        )  # fmt: skip
+            id="routes/no-stable",
+            where=where,
+            observed="this rule has the canary and other destinations, but not the stable version: a "
+            "rollback cannot move the canary's requests",
+            expected="the stable version among the destinations",
+            fix="add the stable Service or subset to this rule",
+        )
 
 
 def _examine_single_destination(
@@ -191,10 +214,15 @@ def _examine_single_destination(
     if is_closed:
         return ok("routes/redirected", where, f"{observed}; a rollback sends them to the stable version")
     return warn(
-        "routes/canary-only", where, f"{observed}. {other_writer or 'A change of weights'} does not change this",
-        "a rule that a rollback can change",
-        "let Pullback roll back, which replaces the destination; or add the stable version to the rule, with weight 0",
-    )  # fmt: skip
+        id="routes/canary-only",
+        where=where,
+        observed=f"{observed}. {other_writer or 'A change of weights'} does not change this",
+        expected="a rule that a rollback can change",
+        fix=(
+            "let Pullback roll back, which replaces the destination; "
+            "or add the stable version to the rule, with weight 0"
+        ),
+    )
 
 
 def _find_closed_paths(status: RouteStatus) -> frozenset[str]:
@@ -214,10 +242,13 @@ def _examine_writability(document: Document, context: DoctorContext) -> Iterator
         return
     if document.kind not in ROUTE_KINDS:
         yield fail(
-            "routes/unsupported-kind", document.locate(*canary_rules[0]), f"Pullback does not write {document.kind}: "
+            id="routes/unsupported-kind",
+            where=document.locate(*canary_rules[0]),
+            observed=f"Pullback does not write {document.kind}: "
             "in a rollback, this rule sends requests to the canary until its pods are gone, and then returns errors",
-            f"one of {', '.join(sorted(ROUTE_KINDS))}", "remove this rule, or use a supported kind",
-        )  # fmt: skip
+            expected=f"one of {', '.join(sorted(ROUTE_KINDS))}",
+            fix="remove this rule, or use a supported kind",
+        )
         return
     yield from _find_foreign_backends(document)
     for path in _list_left_open(_inspect(document, context)):
@@ -226,9 +257,13 @@ def _examine_writability(document: Document, context: DoctorContext) -> Iterator
 
 def _report_open_path(where: str, path: str, fix: str) -> Finding:
     return fail(
-        "routes/no-stable-backend", where, f"{path} sends requests to the canary, and Pullback knows no stable "
-        "backend for them: a rollback cannot set this path to 0%", "a stable backend for this canary", fix,
-    )  # fmt: skip
+        id="routes/no-stable-backend",
+        where=where,
+        observed=f"{path} sends requests to the canary, and Pullback knows no stable "
+        "backend for them: a rollback cannot set this path to 0%",
+        expected="a stable backend for this canary",
+        fix=fix,
+    )
 
 
 def _find_foreign_backends(document: Document) -> Iterator[Finding]:
@@ -238,11 +273,11 @@ def _find_foreign_backends(document: Document) -> Iterator[Finding]:
             kind = entry.get("kind") or "Service"
             if _is_canary(entry) and kind != "Service":
                 yield fail(
-                    "routes/unsupported-backend",
-                    document.locate(*path, "backendRefs", index),
-                    f"the canary is the {kind} {entry['name']}: Pullback can replace Services only",
-                    "a Service for the canary",
-                    "use the Service of the canary in this rule",
+                    id="routes/unsupported-backend",
+                    where=document.locate(*path, "backendRefs", index),
+                    observed=f"the canary is the {kind} {entry['name']}: Pullback can replace Services only",
+                    expected="a Service for the canary",
+                    fix="use the Service of the canary in this rule",
                 )
 
 
@@ -250,9 +285,12 @@ def _examine_version(document: Document) -> Iterator[Finding]:
     version = field_text(document.data, "apiVersion")
     if document.kind == "HTTPRoute" and version == "gateway.networking.k8s.io/v1beta1":
         yield warn(
-            "routes/http-route-v1beta1", document.locate("apiVersion"), "v1beta1 of HTTPRoute is deprecated",
-            "gateway.networking.k8s.io/v1", "apiVersion: gateway.networking.k8s.io/v1; the fields are the same",
-        )  # fmt: skip
+            id="routes/http-route-v1beta1",
+            where=document.locate("apiVersion"),
+            observed="v1beta1 of HTTPRoute is deprecated",
+            expected="gateway.networking.k8s.io/v1",
+            fix="apiVersion: gateway.networking.k8s.io/v1; the fields are the same",
+        )
 
 
 def _inspect(document: Document, context: DoctorContext) -> RouteStatus:
@@ -303,9 +341,12 @@ def examine_canaries(store: DocumentStore) -> Iterator[Finding]:
     """Examines the routes of the canaries that the daemon would find."""
     for document, problem in store.unreadable:
         yield warn(
-            "canary/unreadable", document.locate(), f"not a valid {document.kind}: {problem}",
-            "an object that the API server accepts", "kubectl apply --dry-run=server -f FILE",
-        )  # fmt: skip
+            id="canary/unreadable",
+            where=document.locate(),
+            observed=f"not a valid {document.kind}: {problem}",
+            expected="an object that the API server accepts",
+            fix="kubectl apply --dry-run=server -f FILE",
+        )
     for canary in store.store.canaries():
         yield from _find_open_paths(canary, store)
         canary_object = store.objects.get((canary.object_kind.kind, canary.ref.namespace, canary.ref.name))
@@ -320,32 +361,46 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
     can_be_missing = is_supported and bool(canary.services) and not (store.is_complete and canary.revision)
     if not canary.has_router:
         yield warn(
-            "canary/unsupported-provider", document.locate("spec"), "it has no router, so a rollback removes the "
+            id="canary/unsupported-provider",
+            where=document.locate("spec"),
+            observed="it has no router, so a rollback removes the "
             "canary's pods. Those that answer most requests stay until stable can carry their load",
-            describe_kinds(), "add a router, or accept the delay",
-        )  # fmt: skip
+            expected=describe_kinds(),
+            fix="add a router, or accept the delay",
+        )
     elif not can_be_missing and (unread := store.store.unread_paths(canary)):
         yield warn(
-            "canary/unsupported-provider", document.locate("spec"), f"Pullback does not write the routes of {unread}. "
+            id="canary/unsupported-provider",
+            where=document.locate("spec"),
+            observed=f"Pullback does not write the routes of {unread}. "
             f"{controller.texts.stopper} sets the canary to 0%, which takes longer",
-            describe_kinds(), "use a supported kind of route in a watched namespace, or accept the delay",
-        )  # fmt: skip
+            expected=describe_kinds(),
+            fix="use a supported kind of route in a watched namespace, or accept the delay",
+        )
     elif not controller.traits.uses_gates:
         yield ok("canary/found", document.locate(), f"canary of {canary.controller}, with routes of {canary.provider}")
     if canary.dynamic_stable_scale:
         yield warn(
-            "canary/dynamic-stable-scale", document.locate("spec", "strategy", "canary", "dynamicStableScale"),
-            "Argo Rollouts scales the stable pods down while the canary's weight rises: in a rollback, the traffic "
-            "moves only as they start again", "enough stable pods for all traffic until the release ends",
-            "remove dynamicStableScale, or accept the delay",
-        )  # fmt: skip
+            id="canary/dynamic-stable-scale",
+            where=document.locate("spec", "strategy", "canary", "dynamicStableScale"),
+            observed="Argo Rollouts scales the stable pods down while the canary's weight rises: "
+            "in a rollback, the traffic "
+            "moves only as they start again",
+            expected="enough stable pods for all traffic until the release ends",
+            fix="remove dynamicStableScale, or accept the delay",
+        )
     for field in canary.blocking_fields:
         versions = " (unless Argo Rollouts has its fix 4900)" if field == "abortScaleDownDelaySeconds" else ""
         yield warn(
-            "canary/abort-stops", document.locate("spec", "strategy", "canary", field),
-            f"with dynamicStableScale and {field}, an abort stops at an earlier step, and the canary keeps that weight",
-            "an abort that ends at 0%", f"remove {field} or dynamicStableScale{versions}",
-        )  # fmt: skip
+            id="canary/abort-stops",
+            where=document.locate("spec", "strategy", "canary", field),
+            observed=(
+                f"with dynamicStableScale and {field}, an abort stops at an earlier step, "
+                "and the canary keeps that weight"
+            ),
+            expected="an abort that ends at 0%",
+            fix=f"remove {field} or dynamicStableScale{versions}",
+        )
 
 
 def _find_open_paths(canary: Canary, store: DocumentStore) -> Iterator[Finding]:
@@ -365,7 +420,7 @@ _SETTING = "kubernetes.namespaces"
 
 async def examine_unwatched(
     settings: Settings, client: KubernetesClient, documents: Sequence[Document], context: DoctorContext
-) -> list[Finding]:  # fmt: skip
+) -> list[Finding]:
     """Lists the routes of the whole cluster with the permissions of the caller."""
     watched = frozenset(settings.kubernetes.namespaces)
     if not watched:
@@ -378,15 +433,18 @@ async def examine_unwatched(
     canaries = {one.ref: one for one in (*described, *view.store.canaries())}.values()
     findings = [
         warn(
-            "routes/not-watched", str(route.ref),
-            f"{', '.join(path.path for path in paths)} sends requests to canary {canary.ref}, and Pullback does not "
-            "watch this object", "every route to a canary in a watched namespace",
-            f"add {route.ref.namespace} to rbac.namespaces of the chart, or remove the route",
+            id="routes/not-watched",
+            where=str(route.ref),
+            observed=f"{', '.join(path.path for path in paths)} sends requests to canary {canary.ref}, "
+            "and Pullback does not "
+            "watch this object",
+            expected="every route to a canary in a watched namespace",
+            fix=f"add {route.ref.namespace} to rbac.namespaces of the chart, or remove the route",
         )
         for route in unwatched
         for canary in canaries
         if (paths := routes.inspect(route, canary.backends).paths)
-    ]  # fmt: skip
+    ]
     if refused:
         reason = f"the API server refuses to list the routes of other namespaces: {', '.join(refused)}"
         findings.append(not_checked("routes/not-checked", _SETTING, reason, RUN_AS_ADMINISTRATOR))

@@ -96,11 +96,14 @@ class RuleEffects:
                 seen = "; none of its series in Prometheus leads to a canary now" if alerts else ""
                 undecided[f"{rule.name} ({deciding}{seen})"] = rule
         if undecided and self._canaries:
-            findings.append(not_checked(
-                "rules/depends-on-labels", next(iter(undecided.values())).document.source,
-                f"only a firing alert shows which canary these rules stop: {', '.join(undecided)}",
-                "give a real alert to `pullback explain`",
-            ))  # fmt: skip
+            findings.append(
+                not_checked(
+                    "rules/depends-on-labels",
+                    next(iter(undecided.values())).document.source,
+                    f"only a firing alert shows which canary these rules stop: {', '.join(undecided)}",
+                    "give a real alert to `pullback explain`",
+                )
+            )
         return findings
 
     def _list_alerts(self, effect: _Effect) -> list[_Effect]:
@@ -132,7 +135,9 @@ class RuleEffects:
         ref = min(doubted)
         effect, why = doubted[ref]
         observed += f". It can be another team's: it has {why}"
-        return warn("rules/only-holds", where, observed, _EXPECTED, self._advise(effect, ref))
+        return warn(
+            id="rules/only-holds", where=where, observed=observed, expected=_EXPECTED, fix=self._advise(effect, ref)
+        )
 
     def _describe_unknown(self, rule: AlertingRule, known: Mapping[str, str]) -> str:
         """What decides about the canary, and is unknown until the alert fires. Empty if there is nothing."""
@@ -186,24 +191,50 @@ class RuleEffects:
         if effect.doubted:
             ref, why = min(effect.doubted.items())
             observed = f"{self._describe([effect])}. It can be another team's: it has {why}"
-            return warn("rules/only-holds", where, observed, _EXPECTED, self._advise(effect, ref))
+            return warn(
+                id="rules/only-holds", where=where, observed=observed, expected=_EXPECTED, fix=self._advise(effect, ref)
+            )
         if effect.stopped:
             return None
         if effect.unprotected:
             observed = f"{self._describe([effect])}: without a route to Pullback, it acts only on protected canaries"
-            return warn("rules/not-protected", where, observed, "", protect_command(effect.unprotected[0]))
+            return warn(
+                id="rules/not-protected",
+                where=where,
+                observed=observed,
+                expected="",
+                fix=protect_command(effect.unprotected[0]),
+            )
         match = self._correlate(effect)
         if effect.reasons:
             ref, why = min(effect.reasons.items())
             report = fail if self._is_complete or self._can_match_none(effect, match) else warn
             observed = f"{self._describe([effect])}: {why}"
-            return report("rules/stops-nothing", where, observed, _EXPECTED, self._advise(effect, ref))
+            return report(
+                id="rules/stops-nothing",
+                where=where,
+                observed=observed,
+                expected=_EXPECTED,
+                fix=self._advise(effect, ref),
+            )
         if self._can_match_none(effect, match):
             fix = "measure the canary's pods, and add the labels namespace and canary"
-            return fail("rules/stops-nothing", where, f"{name} can stop no canary: {match.detail}", _EXPECTED, fix)
+            return fail(
+                id="rules/stops-nothing",
+                where=where,
+                observed=f"{name} can stop no canary: {match.detail}",
+                expected=_EXPECTED,
+                fix=fix,
+            )
         if self._canaries:
             observed = f"{self._describe([effect])}: it is about namespace {match.namespace}"
-            return warn("rules/stops-nothing", where, observed, _EXPECTED, "correct the namespace, or remove the rule")
+            return warn(
+                id="rules/stops-nothing",
+                where=where,
+                observed=observed,
+                expected=_EXPECTED,
+                fix="correct the namespace, or remove the rule",
+            )
         return None
 
     def _can_match_none(self, effect: _Effect, match: CorrelationResult) -> bool:

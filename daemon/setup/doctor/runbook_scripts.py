@@ -55,24 +55,34 @@ def _examine_command(where: str, command: str) -> Iterator[Finding]:
         is_rollback = bool(_SETS_ZERO.search(command))
         report = fail if is_rollback else warn
         yield report(
-            "runbook/helm-wait", where, "`helm upgrade --wait` changes the weight: it waits up to 5 minutes for "
+            id="runbook/helm-wait",
+            where=where,
+            observed="`helm upgrade --wait` changes the weight: it waits up to 5 minutes for "
             "pods, and fails while the canary's pods crash. With `set -e`, the script then stops",
-            "a single write to the route, without waiting",
-            "pullback rollback NAME -n NAMESPACE --reason …" if is_rollback else "let Flagger change the weights",
-        )  # fmt: skip
+            expected="a single write to the route, without waiting",
+            fix="pullback rollback NAME -n NAMESPACE --reason …" if is_rollback else "let Flagger change the weights",
+        )
     if found := _DELETES_PODS.search(command):
         yield fail(
-            "runbook/delete-pods", where, f"`kubectl delete {found[1]}` does not stop the canary: its Deployment "
-            "creates new pods", "a weight of 0, and a workload that is scaled down after Flagger reports Failed",
-            "Pullback does this. Without it, after Failed: kubectl scale deployment NAME -n NAMESPACE --replicas=0",
-        )  # fmt: skip
+            id="runbook/delete-pods",
+            where=where,
+            observed=f"`kubectl delete {found[1]}` does not stop the canary: its Deployment creates new pods",
+            expected="a weight of 0, and a workload that is scaled down after Flagger reports Failed",
+            fix="Pullback does this. Without it, after Failed: kubectl scale deployment NAME -n NAMESPACE --replicas=0",
+        )
     if _REMOVES_STABLE.search(command):
         yield warn(
-            "runbook/stable-scaled-down", where, "the stable version is scaled to 0, so a rollback is not possible",
-            "stable pods until the new version is promoted", "let Flagger promote the canary, and keep the primary",
-        )  # fmt: skip
+            id="runbook/stable-scaled-down",
+            where=where,
+            observed="the stable version is scaled to 0, so a rollback is not possible",
+            expected="stable pods until the new version is promoted",
+            fix="let Flagger promote the canary, and keep the primary",
+        )
     if _CALLS_SLACK.search(command) and not _CONTENT_TYPE.search(command):
         yield warn(
-            "runbook/slack-json", where, "the request to Slack has no Content-Type, and a quote in a variable makes "
-            "its JSON invalid", "a client that encodes JSON", "use notices.channels with kind: slack",
-        )  # fmt: skip
+            id="runbook/slack-json",
+            where=where,
+            observed="the request to Slack has no Content-Type, and a quote in a variable makes its JSON invalid",
+            expected="a client that encodes JSON",
+            fix="use notices.channels with kind: slack",
+        )

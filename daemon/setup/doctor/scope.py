@@ -51,16 +51,29 @@ def examine_inputs(found: Sequence[Document], *, has_scripts: bool) -> Iterator[
         what = f"objects of kind {kind}" if kind else "documents of this form"
         yield not_checked("files/not-checked", document.locate(), f"Pullback has no examination for {what}")
     if unknown and len(unknown) == len(found) and not has_scripts:
-        yield fail("files/nothing-checked", unknown[0].source, "Pullback has recognised no object in the files",
-                   expected, "check the names of the files, and the field kind")  # fmt: skip
+        yield fail(
+            id="files/nothing-checked",
+            where=unknown[0].source,
+            observed="Pullback has recognised no object in the files",
+            expected=expected,
+            fix="check the names of the files, and the field kind",
+        )
     rules = next(filter(_has_rules, found), None)
     routes = next(filter(alertmanager_config.is_configuration, found), None)
     if rules and not routes:
-        yield not_checked("alertmanager/not-checked", rules.source, "whether these alerts reach Pullback is unknown",
-                          "pass the configuration of Alertmanager with --alertmanager")  # fmt: skip
+        yield not_checked(
+            "alertmanager/not-checked",
+            rules.source,
+            "whether these alerts reach Pullback is unknown",
+            "pass the configuration of Alertmanager with --alertmanager",
+        )
     if routes and not rules:
-        yield not_checked("rules/not-checked", routes.source, "the names and labels of your alerts are unknown",
-                          "pass your alert rules with --rules")  # fmt: skip
+        yield not_checked(
+            "rules/not-checked",
+            routes.source,
+            "the names and labels of your alerts are unknown",
+            "pass your alert rules with --rules",
+        )
 
 
 def _has_rules(document: Document) -> bool:
@@ -104,14 +117,24 @@ def select_rules(rules: Rules, found: Sequence[Document], context: DoctorContext
     findings = list(_examine_actions(selected, "" if routed else source, context))
     if routed:
         names = ", ".join(dict.fromkeys(rule.name for rule in routed))
-        findings.append(warn(
-            "rules/unrelated-routed", routed[0].locate(), f"{names} do not seem to concern canaries, but "
-            "reach Pullback, and roll a canary back if their labels name it", "only alerts about canaries",
-            """add a matcher such as 'alertname=~"Canary.+"' to Pullback's route""",
-        ))  # fmt: skip
+        findings.append(
+            warn(
+                id="rules/unrelated-routed",
+                where=routed[0].locate(),
+                observed=f"{names} do not seem to concern canaries, but "
+                "reach Pullback, and roll a canary back if their labels name it",
+                expected="only alerts about canaries",
+                fix="""add a matcher such as 'alertname=~"Canary.+"' to Pullback's route""",
+            )
+        )
     if others:
-        findings.append(not_checked("rules/unrelated", others[0].document.source,
-                                    f"rules that do not concern canaries: {_list_names(others)}"))  # fmt: skip
+        findings.append(
+            not_checked(
+                "rules/unrelated",
+                others[0].document.source,
+                f"rules that do not concern canaries: {_list_names(others)}",
+            )
+        )
     return dataclasses.replace(rules, alerts=tuple(selected)), findings
 
 
@@ -127,18 +150,31 @@ def _examine_actions(selected: Sequence[AlertingRule], source: str, context: Doc
             can_roll_back = True
         elif action is None and variable:
             can_roll_back = True
-            yield not_checked("rules/action-unknown", rule.locate("labels"),
-                              f"the action for {rule.name} depends on the value of {', '.join(variable)}")  # fmt: skip
+            yield not_checked(
+                "rules/action-unknown",
+                rule.locate("labels"),
+                f"the action for {rule.name} depends on the value of {', '.join(variable)}",
+            )
         elif action is None:
             labels = ", ".join(f'{name}="{value}"' for name, value in rule.labels.items()) or "no labels"
-            yield warn("rules/no-action", rule.locate("labels"), f"no rule of policy.rules matches {rule.name} with "
-                       f"{labels}, so it has no effect", policy, "add a rule to policy.rules")  # fmt: skip
+            yield warn(
+                id="rules/no-action",
+                where=rule.locate("labels"),
+                observed=f"no rule of policy.rules matches {rule.name} with {labels}, so it has no effect",
+                expected=policy,
+                fix="add a rule to policy.rules",
+            )
     if not can_roll_back and source:
         yield (fail if selected else warn)(
-            "rules/no-rollback", source, "no alert rule can cause a rollback",
-            f"an alert about canaries that policy.rules rolls back: {policy}",
-            "load the rules of config/prometheus, or give yours a name that begins with Canary and a matching severity",
-        )  # fmt: skip
+            id="rules/no-rollback",
+            where=source,
+            observed="no alert rule can cause a rollback",
+            expected=f"an alert about canaries that policy.rules rolls back: {policy}",
+            fix=(
+                "load the rules of config/prometheus, or give yours a name that begins with Canary and a "
+                "matching severity"
+            ),
+        )
 
 
 def lacks_route(rule: AlertingRule, configs: Sequence[Document], context: DoctorContext) -> bool:

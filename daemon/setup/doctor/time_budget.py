@@ -51,9 +51,12 @@ class TimeSegment:
 
 
 _PEER_WAIT = TimeSegment(
-    "peer wait, if the first Alertmanager does not send", 15.0, "--cluster.peer-timeout=5s for Alertmanager", 10.0,
+    "peer wait, if the first Alertmanager does not send",
+    15.0,
+    "--cluster.peer-timeout=5s for Alertmanager",
+    10.0,
     is_assumed=True,
-)  # fmt: skip
+)
 """Each replica of a cluster waits this long for the one before it. No API shows the flag, so this is its default."""
 
 
@@ -77,12 +80,14 @@ class TimePath:
     def as_json(self) -> dict[str, Any]:
         best = self.best_improvement
         return {
-            "errorRate": self.error_rate, "rule": self.rule.name, "seconds": self.total,
+            "errorRate": self.error_rate,
+            "rule": self.rule.name,
+            "seconds": self.total,
             "segments": [
                 {"name": one.name, "seconds": round(one.seconds, 3), "assumed": one.is_assumed} for one in self.segments
             ],
             "improvement": None if best is None else {"change": best.change, "saves": round(best.saves, 3)},
-        }  # fmt: skip
+        }
 
 
 def build_time_paths(rules: Rules, documents: Sequence[Document], context: DoctorContext) -> list[TimePath]:
@@ -90,7 +95,9 @@ def build_time_paths(rules: Rules, documents: Sequence[Document], context: Docto
     paths = []
     error_rules = _find_error_rules(rules, context)
     for error_rate in ERROR_RATES:
-        possible = (_build_path(rule, error_rate, rules, documents, context) for rule in error_rules)
+        possible = (
+            _build_path(rule, error_rate, rules=rules, documents=documents, context=context) for rule in error_rules
+        )
         fastest = min((path for path in possible if path is not None), key=lambda path: path.total, default=None)
         if fastest is not None:
             paths.append(fastest)
@@ -108,14 +115,25 @@ def examine_time_budget(rules: Rules, paths: Sequence[TimePath], context: Doctor
         where = rollback_rule.locate("expr")
         fix = "add CanaryHighErrorRate of config/prometheus"
         if not _find_error_rules(rules, context):
-            return [warn(
-                "budget/unknown", where, "no rule that rolls back compares an error rate with a number, so the time "
-                "to 0% is unknown", "failed requests divided by all requests, and the recording rules for it", fix,
-            )]  # fmt: skip
-        return [fail(
-            "budget/no-rule", where, f"no rule that rolls back fires at an error rate of {ERROR_RATES[0]:.0%}",
-            f"0% within {format_duration(context.budget)}", fix,
-        )]  # fmt: skip
+            return [
+                warn(
+                    id="budget/unknown",
+                    where=where,
+                    observed="no rule that rolls back compares an error rate with a number, so the time "
+                    "to 0% is unknown",
+                    expected="failed requests divided by all requests, and the recording rules for it",
+                    fix=fix,
+                )
+            ]
+        return [
+            fail(
+                id="budget/no-rule",
+                where=where,
+                observed=f"no rule that rolls back fires at an error rate of {ERROR_RATES[0]:.0%}",
+                expected=f"0% within {format_duration(context.budget)}",
+                fix=fix,
+            )
+        ]
     longest = max(path.segments, key=lambda segment: segment.seconds)
     observed = (
         f"{path.rule.name}: {format_duration(round(path.total, 1))} from the first failed request to 0%, in the "
@@ -128,7 +146,15 @@ def examine_time_budget(rules: Rules, paths: Sequence[TimePath], context: Doctor
     fix = f"{best.change}: saves {format_duration(round(best.saves, 1))}" if best else "a larger --budget"
     uncertain = sum(one.seconds for one in path.segments if one.name in {_PEER_WAIT.name, _VMALERT})
     report = warn if path.total - uncertain <= context.budget else fail
-    return [report("budget/over", path.rule.locate(), observed, f"at most {format_duration(context.budget)}", fix)]
+    return [
+        report(
+            id="budget/over",
+            where=path.rule.locate(),
+            observed=observed,
+            expected=f"at most {format_duration(context.budget)}",
+            fix=fix,
+        )
+    ]
 
 
 def _find_error_rules(rules: Rules, context: DoctorContext) -> list[AlertingRule]:
@@ -161,28 +187,38 @@ def _build_path(
     evaluation = rule.interval or configured_evaluations or _DEFAULT_INTERVAL_SECONDS
     short_window = min(window, max(_RECOMMENDED_WINDOW_SECONDS, 4 * min(scrape, _RECOMMENDED_INTERVAL_SECONDS)))
     hold = math.ceil(rule.hold / evaluation) * evaluation
-    return TimePath(rule, error_rate, (
-        TimeSegment(
-            f"{threshold * 100:.4g}% of the requests in {format_duration(window)} have failed",
-            window * threshold / error_rate,
-            f"a window of {format_duration(short_window)}", (window - short_window) * threshold / error_rate,
+    return TimePath(
+        rule,
+        error_rate,
+        (
+            TimeSegment(
+                f"{threshold * 100:.4g}% of the requests in {format_duration(window)} have failed",
+                window * threshold / error_rate,
+                f"a window of {format_duration(short_window)}",
+                (window - short_window) * threshold / error_rate,
+            ),
+            TimeSegment(
+                name=f"next scrape, every {format_duration(scrape)}",
+                seconds=scrape,
+                change="scrape_interval: 15s",
+                saves=max(0.0, scrape - _RECOMMENDED_INTERVAL_SECONDS),
+                is_assumed=configured_scrapes is None,
+            ),
+            TimeSegment(
+                name=f"next evaluation, every {format_duration(evaluation)}",
+                seconds=evaluation,
+                change="interval: 15s for the rule's group",
+                saves=max(0.0, evaluation - _RECOMMENDED_INTERVAL_SECONDS),
+                is_assumed=rule.interval is None and configured_evaluations is None,
+            ),
+            TimeSegment(f"for: {format_duration(rule.hold)}", hold, f"{rule.name} without `for`", hold),
+            *_build_recording_segments(rule, rules, configured_evaluations or _DEFAULT_INTERVAL_SECONDS),
+            *([_build_vmalert_segment(rule.expression, rules, evaluation)] if rule.is_of_vmalert else ()),
+            *_build_delivery_segments(rule, rules, documents, context),
+            TimeSegment("webhook and write", _WRITE_SECONDS),
+            TimeSegment("Envoy receives the route", _PROPAGATION_SECONDS, is_assumed=True),
         ),
-        TimeSegment(
-            f"next scrape, every {format_duration(scrape)}", scrape, "scrape_interval: 15s",
-            max(0.0, scrape - _RECOMMENDED_INTERVAL_SECONDS), configured_scrapes is None,
-        ),
-        TimeSegment(
-            f"next evaluation, every {format_duration(evaluation)}", evaluation, "interval: 15s for the rule's group",
-            max(0.0, evaluation - _RECOMMENDED_INTERVAL_SECONDS),
-            rule.interval is None and configured_evaluations is None,
-        ),
-        TimeSegment(f"for: {format_duration(rule.hold)}", hold, f"{rule.name} without `for`", hold),
-        *_build_recording_segments(rule, rules, configured_evaluations or _DEFAULT_INTERVAL_SECONDS),
-        *([_build_vmalert_segment(rule.expression, rules, evaluation)] if rule.is_of_vmalert else ()),
-        *_build_delivery_segments(rule, rules, documents, context),
-        TimeSegment("webhook and write", _WRITE_SECONDS),
-        TimeSegment("Envoy receives the route", _PROPAGATION_SECONDS, is_assumed=True),
-    ))  # fmt: skip
+    )
 
 
 def _build_delivery_segments(
@@ -198,9 +234,10 @@ def _build_recording_segments(rule: AlertingRule, rules: Rules, default_interval
     """Prometheus evaluates the rules of one group in order, but different groups independently."""
     metrics = _find_metrics(rule, rules)
     intervals = [
-        interval or default_interval for name, (group, interval) in rules.recording_groups.items()
+        interval or default_interval
+        for name, (group, interval) in rules.recording_groups.items()
         if name in metrics and group != rule.group
-    ]  # fmt: skip
+    ]
     if not intervals:
         return []
     longest = max(intervals)
@@ -230,9 +267,10 @@ def _build_alertmanager_segments(
         if not alertmanager_config.is_configuration(document):
             continue
         matches = [
-            one for one in find_routes(document.data, labels)
+            one
+            for one in find_routes(document.data, labels)
             if alertmanager_config.is_pullback_receiver(document, one.receiver)
-        ]  # fmt: skip
+        ]
         if not matches:
             continue  # ``alertmanager/not-reached`` reports this
         match = min(matches, key=lambda one: one.group_wait)
@@ -265,20 +303,24 @@ def _find_problems(document: Document, *, has_rules: bool) -> Iterator[Finding]:
     interval = read_scrape_interval([document]) or _DEFAULT_INTERVAL_SECONDS
     if interval > _RECOMMENDED_INTERVAL_SECONDS:
         yield warn(
-            "prometheus/scrape-interval", document.locate("global", "scrape_interval"),
-            f"the scrape interval is {format_duration(interval)}",
-            f"at most {format_duration(_RECOMMENDED_INTERVAL_SECONDS)} for canaries, so that short windows have four "
+            id="prometheus/scrape-interval",
+            where=document.locate("global", "scrape_interval"),
+            observed=f"the scrape interval is {format_duration(interval)}",
+            expected=f"at most {format_duration(_RECOMMENDED_INTERVAL_SECONDS)} for canaries, "
+            "so that short windows have four "
             "samples",
-            "scrape_interval: 15s for their job",
-        )  # fmt: skip
+            fix="scrape_interval: 15s for their job",
+        )
     if not at(document.data, "alerting", "alertmanagers"):
         report = fail if has_rules else warn
         yield report(
-            "prometheus/no-alertmanager",
-            document.locate("alerting"),
-            "Prometheus sends its alerts to no Alertmanager, so none rolls back. The detection works without them",
-            "alerting.alertmanagers, if you use alerts",
-            "add every replica of Alertmanager, without a load balancer",
+            id="prometheus/no-alertmanager",
+            where=document.locate("alerting"),
+            observed=(
+                "Prometheus sends its alerts to no Alertmanager, so none rolls back. The detection works without them"
+            ),
+            expected="alerting.alertmanagers, if you use alerts",
+            fix="add every replica of Alertmanager, without a load balancer",
         )
 
 

@@ -132,7 +132,9 @@ class TestCanary:
     async def write_phase(self, phase: str, revision: str, now: datetime.datetime) -> None:
         """Writes the status that Flagger would write."""
         status = {"status": build_canary_status(phase, revision, now)}
-        await self._client.merge(USER, CANARIES, self._namespace, NAME, status, subresource="status")
+        await self._client.merge(
+            actor=USER, resource=CANARIES, namespace=self._namespace, name=NAME, body=status, subresource="status"
+        )
 
     async def restore_phase(self, now: datetime.datetime) -> bool:
         """Flagger sets a new Canary to ``Initializing`` once, even over a newer status. Returns whether it had."""
@@ -179,10 +181,15 @@ class TestCanary:
             for item in items:
                 metadata = item["metadata"]
                 annotations = mapping(metadata.get("annotations"))
-                found.append(DrillObject(
-                    resource, metadata["name"], metadata["uid"], field_text(annotations, ID_ANNOTATION),
-                    formats.parse_time(annotations.get(EXPIRES_ANNOTATION)),
-                ))  # fmt: skip
+                found.append(
+                    DrillObject(
+                        resource,
+                        name=metadata["name"],
+                        uid=metadata["uid"],
+                        identity=field_text(annotations, ID_ANNOTATION),
+                        expires_at=formats.parse_time(annotations.get(EXPIRES_ANNOTATION)),
+                    )
+                )
         return found
 
     async def _choose_route(self) -> Resource:
@@ -242,23 +249,35 @@ def build_canary_status(phase: str, revision: str, now: datetime.datetime) -> Js
     """The status in the form that Flagger writes."""
     time = now.astimezone(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     condition = {
-        "type": "Promoted", "status": "False" if phase == "Failed" else "Unknown", "reason": phase,
-        "message": "pullback drill", "lastTransitionTime": time, "lastUpdateTime": time,
-    }  # fmt: skip
+        "type": "Promoted",
+        "status": "False" if phase == "Failed" else "Unknown",
+        "reason": phase,
+        "message": "pullback drill",
+        "lastTransitionTime": time,
+        "lastUpdateTime": time,
+    }
     return {
-        "phase": phase, "canaryWeight": 0 if phase == "Failed" else WEIGHT, "failedChecks": 0, "iterations": 0,
-        "lastAppliedSpec": revision, "lastPromotedSpec": _PROMOTED_REVISION, "lastTransitionTime": time,
-        "trackedConfigs": {}, "conditions": [condition],
-    }  # fmt: skip
+        "phase": phase,
+        "canaryWeight": 0 if phase == "Failed" else WEIGHT,
+        "failedChecks": 0,
+        "iterations": 0,
+        "lastAppliedSpec": revision,
+        "lastPromotedSpec": _PROMOTED_REVISION,
+        "lastTransitionTime": time,
+        "trackedConfigs": {},
+        "conditions": [condition],
+    }
 
 
 def build_deployment(namespace: str, identity: str) -> Json:
     """Without pods. The pod template is always the same, so all drills share one CanaryRevision."""
     selector = {"app": NAME}
     security = {
-        "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}, "runAsNonRoot": True,
+        "allowPrivilegeEscalation": False,
+        "capabilities": {"drop": ["ALL"]},
+        "runAsNonRoot": True,
         "seccompProfile": {"type": "RuntimeDefault"},
-    }  # fmt: skip
+    }
     return {
         "apiVersion": DEPLOYMENTS.api_version,
         "kind": DEPLOYMENTS.kind,
@@ -287,5 +306,9 @@ def build_route(namespace: str, identity: str, resource: Resource) -> Json:
 
 def _metadata(namespace: str, identity: str, **annotations: str) -> Json:
     labels = {LABEL: "true", "app.kubernetes.io/managed-by": "pullback"}
-    return {"namespace": namespace, "name": NAME, "labels": labels,
-            "annotations": {ID_ANNOTATION: identity, **annotations}}  # fmt: skip
+    return {
+        "namespace": namespace,
+        "name": NAME,
+        "labels": labels,
+        "annotations": {ID_ANNOTATION: identity, **annotations},
+    }

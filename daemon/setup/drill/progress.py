@@ -99,19 +99,26 @@ def build_timeline(run: DrillRun) -> list[dict[str, Any]]:
     if run.rollback is not None:
         timeline = run.rollback.timeline
         times |= {
-            "received": run.rollback.started_at, "decided": timeline.decided_at, "zeroed": timeline.zeroed_at,
-            "proved": timeline.proved_at, "completed": timeline.completed_at,
-        }  # fmt: skip
+            "received": run.rollback.started_at,
+            "decided": timeline.decided_at,
+            "zeroed": timeline.zeroed_at,
+            "proved": timeline.proved_at,
+            "completed": timeline.completed_at,
+        }
     events: list[dict[str, Any]] = []
     previous = run.alert_sent_at
     for event in _EVENTS:
         time = times.get(event)
         if time is None:
             continue
-        events.append({
-            "event": event, "at": formats.format_time(time), "seconds": _seconds(previous, time),
-            "sinceAlert": _seconds(run.alert_sent_at, time),
-        })  # fmt: skip
+        events.append(
+            {
+                "event": event,
+                "at": formats.format_time(time),
+                "seconds": _seconds(previous, time),
+                "sinceAlert": _seconds(run.alert_sent_at, time),
+            }
+        )
         previous = time
     return events
 

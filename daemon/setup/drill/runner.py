@@ -49,9 +49,14 @@ def build_alert_labels(
 ) -> dict[str, str]:
     """Labels that both the configuration (``names``) and the shipped Alertmanager route understand."""
     labels = {
-        "alertname": DRILL_ALERTNAME, "severity": "critical", "namespace": namespace, "canary": canary,
-        names.namespace[0]: namespace, names.canary[0]: canary, DRILL_ID_LABEL: identity,
-    }  # fmt: skip
+        "alertname": DRILL_ALERTNAME,
+        "severity": "critical",
+        "namespace": namespace,
+        "canary": canary,
+        names.namespace[0]: namespace,
+        names.canary[0]: canary,
+        DRILL_ID_LABEL: identity,
+    }
     if dry_run:
         # Without a workload, the alert inhibits no warnings about the real canary.
         return labels | {DRILL_MODE_LABEL: DRILL_DRY_RUN_MODE}
@@ -84,11 +89,17 @@ class AlertSender:
         """The alert ends after ``seconds``. Raises DrillFailedError if no replica accepts it."""
         settings = self._settings
         reader = AlertmanagerAlerts(
-            self._session, urls=[url.removesuffix(_PATH) for url in self._urls], receiver="", is_selected=bool,
-            bearer_token_file=settings.bearer_token_file, username=settings.username,
-            password_file=settings.password_file, timeout=settings.timeout, ca_file=settings.ca_file,
+            self._session,
+            urls=[url.removesuffix(_PATH) for url in self._urls],
+            receiver="",
+            is_selected=bool,
+            bearer_token_file=settings.bearer_token_file,
+            username=settings.username,
+            password_file=settings.password_file,
+            timeout=settings.timeout,
+            ca_file=settings.ca_file,
             headers=settings.headers,
-        )  # fmt: skip
+        )
         ends_at = now + datetime.timedelta(seconds=seconds)
         with contextlib.suppress(errors.ExternalError):  # sending the alert reports an Alertmanager that is down
             config = await reader.read_configuration()
@@ -124,8 +135,10 @@ class AlertSender:
         alert = {
             "labels": dict(self._labels),
             "annotations": {"summary": "Test alert of `pullback drill`. No traffic is affected."},
-            "startsAt": formats.format_time(starts_at), "endsAt": formats.format_time(ends_at), "generatorURL": "",
-        }  # fmt: skip
+            "startsAt": formats.format_time(starts_at),
+            "endsAt": formats.format_time(ends_at),
+            "generatorURL": "",
+        }
         problems = []
         for url in self._urls:
             try:
@@ -224,7 +237,7 @@ async def run_drill(settings: Settings, options: DrillOptions) -> DrillRun:
     async with command_connection.connect(settings) as (client, _, session, local):
         urls = [replica for url in options.alertmanager_urls for replica in await _find_replicas(client, url)]
         options = dataclasses.replace(options, alertmanager_urls=tuple(urls))
-        return await Drill(local, options, client, session, client.clock).run()
+        return await Drill(settings=local, options=options, client=client, session=session, clock=client.clock).run()
 
 
 async def _find_replicas(client: KubernetesClient, text: str) -> list[str]:
@@ -240,9 +253,13 @@ class Drill:
     """One drill, from its test canary to its result."""
 
     def __init__(
-        self, settings: Settings, options: DrillOptions, client: KubernetesClient, session: aiohttp.ClientSession,
+        self,
+        settings: Settings,
+        options: DrillOptions,
+        client: KubernetesClient,
+        session: aiohttp.ClientSession,
         clock: system.Clock,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._settings = settings
         self._options = options
         self._client = client
@@ -250,7 +267,9 @@ class Drill:
         self._report = options.report
         canary = options.canary or objects.NAME
         identity = f"d{int(clock.now().timestamp() * 1000):x}"
-        self._run = DrillRun(options.namespace, canary, identity, bool(options.canary), options.timeout)
+        self._run = DrillRun(
+            options.namespace, canary, identity=identity, is_dry_run=bool(options.canary), timeout=options.timeout
+        )
         self._labels = build_alert_labels(
             options.namespace, canary, identity, settings.label_names, dry_run=self._run.is_dry_run
         )
@@ -382,18 +401,35 @@ class Drill:
             created = await rollback_client.KubernetesRollbackClient(self._client).create(request)
             run.record_name = created.name
             patch = StatusPatch(
-                phase=RollbackPhase.FAILED, message=drill_result.message, drill_result=drill_result,
+                phase=RollbackPhase.FAILED,
+                message=drill_result.message,
+                drill_result=drill_result,
                 timeline=Timeline(started_at=created.started_at, completed_at=now),
-            )  # fmt: skip
+            )
         body = {"status": rollback_client.as_status(patch)}
-        await self._client.merge(USER, ROLLBACKS, run.namespace, run.record_name, body, subresource="status")
+        await self._client.merge(
+            actor=USER,
+            resource=ROLLBACKS,
+            namespace=run.namespace,
+            name=run.record_name,
+            body=body,
+            subresource="status",
+        )
 
     def _build_failed_rollback(self, failure: DrillFailedError, now: datetime.datetime) -> NewRollback:
         """A dry run, because the daemon would execute a new Rollback object."""
         run = self._run
         return NewRollback(
-            namespace=run.namespace, name=f"{run.canary[:200]}-{run.identity}-{failure.step}",
-            canary=CanaryRef(run.namespace, run.canary), revision=run.identity, trigger=Trigger.MANUAL,
-            reason=f"drill failed: {failure.step}", requested_by="pullback drill", alert=None, dry_run=True,
-            started_at=run.alert_sent_at or now, decided_at=now, is_drill=True,
-        )  # fmt: skip
+            namespace=run.namespace,
+            name=f"{run.canary[:200]}-{run.identity}-{failure.step}",
+            canary=CanaryRef(run.namespace, run.canary),
+            revision=run.identity,
+            trigger=Trigger.MANUAL,
+            reason=f"drill failed: {failure.step}",
+            requested_by="pullback drill",
+            alert=None,
+            dry_run=True,
+            started_at=run.alert_sent_at or now,
+            decided_at=now,
+            is_drill=True,
+        )

@@ -199,11 +199,11 @@ class CanaryPlan:
         service = f"{installation.name}.{installation.namespace}"
         analysis = mapping(document["spec"].get("analysis"))
         wanted = webhooks.add(
-            list_with_lost_webhooks(document),
-            service,
-            url or await installation.read_webhook_url(),
-            ref.namespace,
-            await installation.read_password(ref.namespace),
+            present=list_with_lost_webhooks(document),
+            service=service,
+            url=url or await installation.read_webhook_url(),
+            namespace=ref.namespace,
+            password=await installation.read_password(ref.namespace),
             gates=gates,
             with_pre_rollout=bool(self.profile.first_checks) and starts_without_gate(analysis),
         )

@@ -96,7 +96,7 @@ async def put(client: KubernetesClient, resource: Resource, manifest: Mapping[st
     try:
         await create(client, resource, manifest, owners)
     except errors.AlreadyExists:
-        await client.merge(USER, resource, namespace, name, manifest)
+        await client.merge(actor=USER, resource=resource, namespace=namespace, name=name, body=manifest)
 
 
 async def plan_object(

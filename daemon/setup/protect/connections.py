@@ -60,7 +60,9 @@ async def plan(one: CanaryPlan, operator: Operator | None, store: Store, reader:
     for gateway in one.gateways:
         metadata = {"labels": {GATEWAY_NAMESPACE: gateway.entry.namespace}}
         name = str(gateway.pod.program).lower().replace(" ", "-")
-        target = Target(name, gateway.pod.document, gateway.entry.port, [gateway.pod.labels], metadata)
+        target = Target(
+            name, pod=gateway.pod.document, port=gateway.entry.port, versions=[gateway.pod.labels], metadata=metadata
+        )
         needed += [
             (own if one.reads_gateways else None, target),
             (scraper if gateway in one.scraped_gateways else None, target),
@@ -70,7 +72,11 @@ async def plan(one: CanaryPlan, operator: Operator | None, store: Store, reader:
         versions = [string_map(at(pod, "metadata", "labels"))]
         versions += [dict(workload.labels)] if (workload := store.workload(canary)) and workload.labels else []
         target = Target(
-            canary.ref.name, pod, one.scraped_port, versions, {"annotations": {FOR_CANARY: str(canary.ref)}}
+            canary.ref.name,
+            pod,
+            port=one.scraped_port,
+            versions=versions,
+            metadata={"annotations": {FOR_CANARY: str(canary.ref)}},
         )
         ports = await _find_ports(installation, one.pods[0], reader) if one.reads_pods else ()
         probed = filter(None, (locate_probe(one.pods[0], probe) for probe in one.probes or canary.probes))
@@ -94,7 +100,9 @@ async def plan_monitoring(installation: Installation, endpoints: Mapping[str, En
             continue
         for found in (await port_forward.find_pods_at(client, endpoint.url))[:1]:
             pod = await client.get(PODS, found.namespace, found.pod)
-            target = Target(name, pod, found.port, [string_map(at(pod, "metadata", "labels"))], {})
+            target = Target(
+                name, pod, port=found.port, versions=[string_map(at(pod, "metadata", "labels"))], metadata={}
+            )
             planned += await network_policies.plan(installation, own, target)
     return planned
 

@@ -95,7 +95,9 @@ class Installation:
             _name_mark(ref): None if keys is None else " ".join(sorted({*keys, *self.gateways_of([ref])}))
             for ref, keys in gateways.items()
         }
-        await self.client.merge(USER, CONFIG_MAPS, self.namespace, self.name, {"data": data})
+        await self.client.merge(
+            actor=USER, resource=CONFIG_MAPS, namespace=self.namespace, name=self.name, body={"data": data}
+        )
 
     async def read_owners(self) -> changes.Owners:
         """Kubernetes deletes an object with these owners after the uninstall, which then needs no permission for it.
@@ -166,7 +168,13 @@ class Installation:
             present = _load_discovered(mapping(current.get("data")))
             if (wanted := edit(present)) != present:
                 data = {DISCOVERED_FILE: yaml_writer.dump(dict(wanted)) if wanted else None}
-                await self.client.merge(USER, CONFIG_MAPS, self.namespace, self.name, _guard(current, data=data))
+                await self.client.merge(
+                    actor=USER,
+                    resource=CONFIG_MAPS,
+                    namespace=self.namespace,
+                    name=self.name,
+                    body=_guard(current, data=data),
+                )
 
         async def apply() -> None:
             await conflicts.retry(write, attempts=_ATTEMPTS)
@@ -180,7 +188,9 @@ class Installation:
     async def _restart(self) -> None:
         async def attempt() -> None:
             if patch := await self._build_restart():
-                await self.client.merge(USER, DEPLOYMENTS, self.namespace, self.name, patch)
+                await self.client.merge(
+                    actor=USER, resource=DEPLOYMENTS, namespace=self.namespace, name=self.name, body=patch
+                )
 
         await conflicts.retry(attempt, attempts=_ATTEMPTS)
 
@@ -200,9 +210,10 @@ class Installation:
         # A policy applies to the port of the pod, which can differ from that of the Service.
         rules = [
             {"to": [{"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": one.namespace}}}]}
-            if one.namespace else {"ports": [{"port": one.url.port, "protocol": "TCP"}]}
+            if one.namespace
+            else {"ports": [{"port": one.url.port, "protocol": "TCP"}]}
             for one in endpoints
-        ]  # fmt: skip
+        ]
         return await self.plan_policy("monitoring", "Alertmanager and Prometheus", rules, {})
 
     async def plan_policy(

@@ -123,7 +123,7 @@ class Endpoint:
     def reached_at(self, url: yarl.URL, proxy: str = "") -> Endpoint:
         """The same program, called in another way."""
         other = copy.copy(self)
-        other._target = url
+        other._target = url  # noqa: SLF001
         other._proxy = proxy  # noqa: SLF001
         return other
 
@@ -189,7 +189,7 @@ class Endpoint:
     async def read_text(self, names: Collection[str]) -> str:
         """The metrics of a pod that begin with these ``names``, see ``select_totals``. Raises ExternalError."""
         keep = functools.partial(_select_metrics, str(self._target.with_user(None)), frozenset(names))
-        return (await self._send("GET", "", None, dict(self._target.query), keep)).decode()
+        return (await self._send(method="GET", path="", body=None, query=dict(self._target.query), keep=keep)).decode()
 
     async def _send(
         self, method: str, path: str, body: Any, query: Mapping[str, str], keep: http_responses.ChunkFilter = aiter
@@ -202,7 +202,9 @@ class Endpoint:
         tls = self.access.read_tls(str(self))
         if self._proxy and not headers:
             try:
-                proxied = send_through_proxy(self._api, method, self._proxy + path, query, body, kind)
+                proxied = send_through_proxy(
+                    self._api, method, path=self._proxy + path, query=query, body=body, content_type=kind
+                )
                 return _require_success(f"{request} through the API server", *await _read(request, proxied, keep))
             except aiohttp.ClientResponseError as error:
                 before = f" (through the API server: HTTP {error.status})"

@@ -112,7 +112,9 @@ def _plan_annotation(subject: CanaryPlan, store: Store) -> list[Change]:
             await subject.annotate(marks)
         else:
             patch = {"metadata": {"annotations": marks}}
-            await client.merge(USER, SERVICES, canary.ref.namespace, canary.stable_service, patch)
+            await client.merge(
+                actor=USER, resource=SERVICES, namespace=canary.ref.namespace, name=canary.stable_service, body=patch
+            )
 
     description = f"{name}: try each new version with {name_probes(subject.probes)}, up to four GET requests per second"
     return [Change(description, apply, comment=f"{name} needs the annotation {key}: {value}")]

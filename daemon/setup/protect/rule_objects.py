@@ -104,7 +104,9 @@ class RuleObjects:
                 await changes.create(self.client, PROMETHEUS_RULES, manifest, self.owners)
                 return
             guarded = {**manifest, "metadata": {**metadata, "resourceVersion": present["metadata"]["resourceVersion"]}}
-            await self.client.merge(USER, PROMETHEUS_RULES, self.place, name, guarded)
+            await self.client.merge(
+                actor=USER, resource=PROMETHEUS_RULES, namespace=self.place, name=name, body=guarded
+            )
 
         subject = ", ".join(members) if len(members) <= _SHOWN_NAMES else f"{len(members)} canaries"
         purpose = f"alerts about {subject}, which also reach your receivers"

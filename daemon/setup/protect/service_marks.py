@@ -75,4 +75,10 @@ def _plan_erasure(client: KubernetesClient, resource: Resource, ref: CanaryRef, 
 def _annotate(
     client: KubernetesClient, resource: Resource, ref: CanaryRef, values: Mapping[str, str | None]
 ) -> Callable[[], Awaitable[object]]:
-    return lambda: client.merge(USER, resource, ref.namespace, ref.name, {"metadata": {"annotations": dict(values)}})
+    return lambda: client.merge(
+        actor=USER,
+        resource=resource,
+        namespace=ref.namespace,
+        name=ref.name,
+        body={"metadata": {"annotations": dict(values)}},
+    )

@@ -23,9 +23,10 @@ def read_external_labels(prometheus: Mapping[str, Any]) -> dict[str, str]:
     return {
         name: str(value)
         for name, value in read_mapping(prometheus.get("global"), "external_labels").items()
-        if name not in replaced and not _OF_ONE_SERVER.search(name)
+        if name not in replaced
+        and not _OF_ONE_SERVER.search(name)
         and not any(re.fullmatch(one, name) for one in dropped)
-    }  # fmt: skip
+    }
 
 
 def build_correlation(external: Mapping[str, str]) -> dict[str, Any]:

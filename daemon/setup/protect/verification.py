@@ -34,7 +34,9 @@ async def verify(fleet: Fleet, clock: system.Clock, timeout: float, report: Call
     if fleet.alertmanager is not None and fleet.probe_labels:
         report("Waiting until a test alert reaches the daemon")
         try:
-            probe = Probe(installation, fleet.alertmanager, fleet.possible[0].canary.ref, clock, timeout)
+            probe = Probe(
+                installation, fleet.alertmanager, ref=fleet.possible[0].canary.ref, clock=clock, timeout=timeout
+            )
             await probe.run(fleet.probe_labels, is_silenced=fleet.is_probe_silenced)
         except (MissingError, errors.ExternalError) as error:
             lost_probe = str(error)

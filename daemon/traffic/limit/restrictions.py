@@ -68,7 +68,14 @@ def state_all(facts: LimitFacts) -> Iterator[Restriction]:
 def _of_rollback(facts: LimitFacts) -> Iterator[Restriction]:
     if facts.rollback is not None:
         detail = f"Rollback {facts.rollback} of revision {facts.canary.revision} is active"
-        yield Restriction(Cause.ROLLBACK, facts.canary.release, detail, "with a fix", 0.0, closes_opt_in=True)
+        yield Restriction(
+            cause=Cause.ROLLBACK,
+            release=facts.canary.release,
+            detail=detail,
+            ends="with a fix",
+            max_weight=0.0,
+            closes_opt_in=True,
+        )
 
 
 def _of_person(facts: LimitFacts) -> Iterator[Restriction]:
@@ -193,7 +200,14 @@ def _of_next_commit(facts: LimitFacts, profile: GateProfile) -> Iterator[Restric
     is_stable_version = workload is not None and stable is not None and workload.has_version_of(stable)
     if profile.first_checks and not is_stable_version:
         detail = "a new version is deployed, and has not passed its checks yet"
-        yield Restriction(Cause.PENDING_CHECK, canary.release, detail, "when they pass", 0.0, closes_opt_in=True)
+        yield Restriction(
+            cause=Cause.PENDING_CHECK,
+            release=canary.release,
+            detail=detail,
+            ends="when they pass",
+            max_weight=0.0,
+            closes_opt_in=True,
+        )
 
 
 def _of_results(facts: LimitFacts, profile: GateProfile) -> Iterator[Restriction]:
@@ -260,7 +274,12 @@ def _of_stage(facts: LimitFacts) -> Iterator[Restriction]:
     if is_enforced and canary.revision and not canary.is_way_back:
         detail = "the profile enforces its soak times and its approval"
         yield Restriction(
-            Cause.STAGE, canary.release, detail, "when its gate opens", canary.reached_stage, closes_gates=False
+            cause=Cause.STAGE,
+            release=canary.release,
+            detail=detail,
+            ends="when its gate opens",
+            max_weight=canary.reached_stage,
+            closes_gates=False,
         )
 
 

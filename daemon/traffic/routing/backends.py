@@ -101,9 +101,11 @@ def infer_backends(route: Route) -> CanaryBackends | None:
         canary_value = stable_value = ""
     if canary_value:
         canary = _named(canary_value, route, used)
-        stable = _named(stable_value, route, used) if stable_value else (
-            _find_related(used, canary) or _only_other(used, canary)
-        )  # fmt: skip
+        stable = (
+            _named(stable_value, route, used)
+            if stable_value
+            else (_find_related(used, canary) or _only_other(used, canary))
+        )
     else:
         canary = frozenset(one for one in used if is_canary_name(one.subset or one.service))
         if route.is_alternative and not canary:

@@ -92,11 +92,13 @@ def _controller_owner(references: object) -> str:
     owners = (one for one in map(mapping, sequence(references)) if one.get("controller"))
     return next(
         (
-            resource.kind for owner in owners for resource in CONTROLLER_RESOURCES
+            resource.kind
+            for owner in owners
+            for resource in CONTROLLER_RESOURCES
             if ObjectKind(text(owner.get("apiVersion", resource.api_version)), text(owner.get("kind"))).is_of(resource)
         ),
         "",
-    )  # fmt: skip
+    )
 
 
 def _has_own_fields(managed: object) -> bool:
@@ -331,7 +333,14 @@ class PatchBuilder:
             identity[MANIFEST] = self._manifest
         self._originals.append(
             OriginalValue(
-                self._route.ref, rule.section, rule.index, rule.name, field, index, value, {**identity, **replaced_with}
+                route=self._route.ref,
+                section=rule.section,
+                rule=rule.index,
+                rule_name=rule.name,
+                field=field,
+                index=index,
+                value=value,
+                replaced_with={**identity, **replaced_with},
             )
         )
 
@@ -470,7 +479,9 @@ class BackendPatcher(abc.ABC):
                 self._replaced[rule, backend] = native
                 self._write_backend(entry, native)
                 written = {route_plan.BACKEND: native}
-                self._builder.keep_original(rules[rule], route_plan.BACKEND, backend, entry.native, written)
+                self._builder.keep_original(
+                    rule=rules[rule], field=route_plan.BACKEND, index=backend, value=entry.native, replaced_with=written
+                )
             case route_plan.RemoveMirror(rule, mirror):
                 self._remove_mirror(rule, mirror)
             case route_plan.RestoreBackend(rule, backend, original):
@@ -489,4 +500,6 @@ class BackendPatcher(abc.ABC):
         if found.source is not None:
             entry = self._route.rules[rule].backends[found.source]
             source = {route_plan.BACKEND: self._replaced.get((rule, found.source), entry.native)}
-        self._builder.keep_original(self._route.rules[rule], found.field, found.index, found.native, source)
+        self._builder.keep_original(
+            rule=self._route.rules[rule], field=found.field, index=found.index, value=found.native, replaced_with=source
+        )

@@ -122,7 +122,16 @@ def _new_copy(route: Route, rule: Rule, split: Split, now: datetime.datetime) ->
         "at": formats.format_time(now),
     }
     identity = {} if rule.match is None else {"match": rule.match}
-    return OriginalValue(route.ref, rule.section, rule.index, rule.name, OWNER_WEIGHTS, 0, value, identity)
+    return OriginalValue(
+        route=route.ref,
+        section=rule.section,
+        rule=rule.index,
+        rule_name=rule.name,
+        field=OWNER_WEIGHTS,
+        index=0,
+        value=value,
+        replaced_with=identity,
+    )
 
 
 def _with_state(copy: OriginalValue, percents: Iterable[float], manifest: str) -> OriginalValue:

@@ -97,10 +97,11 @@ def plan_next_weight(route: Route, backends: CanaryBackends, percent: float, kep
         highest = max((split.shared_percent for split in splits), default=0.0)
         skipped = () if highest else kept
         splits = [
-            split for split in splits
+            split
+            for split in splits
             if not _is_kept_below(split.shared_percent, highest)
             and name_rule(route.ref, route.rules[split.index].path) not in skipped
-        ]  # fmt: skip
+        ]
     return plan_splits(route, [(split, _split_exactly(route.rules[split.index], split, percent)) for split in splits])
 
 
@@ -186,14 +187,20 @@ def plan_restore(route: Route, backends: CanaryBackends | None, originals: Itera
         elif rule is not None and original.index < len(route.rules[rule].backends):
             replaced.setdefault(rule, []).append(original)
     for index, found in replaced.items():
-        _restore_backends(index, route.rules[index], found, backends, guards, edits)
+        _restore_backends(
+            index, rule=route.rules[index], originals=found, backends=backends, guards=guards, edits=edits
+        )
     return build_plan(route, guards, edits)
 
 
 def _restore_backends(
-    index: int, rule: Rule, originals: Iterable[OriginalValue], backends: CanaryBackends | None, guards: list[Guard],
+    index: int,
+    rule: Rule,
+    originals: Iterable[OriginalValue],
+    backends: CanaryBackends | None,
+    guards: list[Guard],
     edits: list[Edit],
-) -> None:  # fmt: skip
+) -> None:
     unchanged = (original for original in originals if _is_unchanged(rule.backends[original.index], original))
     places = {original.index: original for original in unchanged}
     if backends is None:
@@ -307,7 +314,7 @@ class _ZeroPlanner:
         if not receivers:
             return False
         if len(roles) > 1 and (canary or _is_undefined(rule)):
-            self._set_weights(index, rule, roles, weights, canary, receivers)
+            self._set_weights(index, rule, roles=roles, weights=weights, canary=canary, receivers=receivers)
         return True
 
     def _replace(self, index: int, rule: Rule, canary: list[int], beside: Backend | None) -> dict[int, Backend]:
@@ -331,9 +338,14 @@ class _ZeroPlanner:
         return found
 
     def _set_weights(
-        self, index: int, rule: Rule, roles: Sequence[Role], weights: Sequence[int], canary: list[int],
+        self,
+        index: int,
+        rule: Rule,
+        roles: Sequence[Role],
+        weights: Sequence[int],
+        canary: list[int],
         receivers: list[int],
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Sets the canary to 0 and gives its weight to the largest stable backend.
 
         If the rule has only canary and stable backends, every weight is written, so the sum is correct even if another

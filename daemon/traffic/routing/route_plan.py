@@ -96,7 +96,7 @@ _EDIT_ORDER = (ReplaceBackend, RestoreBackend, SetWeight, CloseRule, RemoveMirro
 
 def build_plan(
     route: Route, guards: Sequence[Guard], edits: Sequence[Edit], changes: Iterable[WeightChange] = ()
-) -> RoutePlan:  # fmt: skip
+) -> RoutePlan:
     """The plan with these edits in the order that ``RoutePlan.edits`` describes."""
     more_guards, more_edits = _keep_equal_parts(route, edits)
     ordered = sorted((*edits, *more_edits), key=_edit_position)

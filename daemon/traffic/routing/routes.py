@@ -75,9 +75,7 @@ def plan_rule_weights(route: Route, backends: CanaryBackends, percents: Mapping[
     return build_patch(route, plan)
 
 
-def plan_restore(
-    route: Route, backends: CanaryBackends, originals: Iterable[OriginalValue]
-) -> RoutePatch | None:  # fmt: skip
+def plan_restore(route: Route, backends: CanaryBackends, originals: Iterable[OriginalValue]) -> RoutePatch | None:
     """The patch that restores what a rollback replaced or removed. ``None`` if nothing is left to restore."""
     plan = planner.plan_restore(route, backends, originals)
     return build_patch(route, plan)
@@ -133,9 +131,12 @@ def patched_document(route: Route, operations: Iterable[PatchOperation]) -> dict
         "annotations": dict(route.annotations),
     }
     document = {
-        "apiVersion": route.api_version, "kind": route.ref.kind, "metadata": metadata, "spec": route.spec,
+        "apiVersion": route.api_version,
+        "kind": route.ref.kind,
+        "metadata": metadata,
+        "spec": route.spec,
         "status": route.status,
-    }  # fmt: skip
+    }
     return apply_patch(document, tuple(operations))
 
 

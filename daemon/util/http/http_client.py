@@ -60,7 +60,7 @@ async def send(
     """
     async with open_response(session, method, url, service=service, headers=headers, data=data, tls=tls) as response:
         body, is_truncated = await http_responses.read_body(response, max_bytes)
-        return HttpResponse(url, response.status, response.headers, body, not is_truncated)
+        return HttpResponse(url, response.status, headers=response.headers, body=body, is_complete=not is_truncated)
 
 
 @contextlib.asynccontextmanager
@@ -77,9 +77,14 @@ async def open_response(
     """Like ``send``, but the caller reads the body, and limits its size."""
     try:
         async with session.request(
-            method, url, headers=headers, data=data, ssl=tls, timeout=aiohttp.ClientTimeout(total=None),
+            method,
+            url,
+            headers=headers,
+            data=data,
+            ssl=tls,
+            timeout=aiohttp.ClientTimeout(total=None),
             allow_redirects=False,
-        ) as response:  # fmt: skip
+        ) as response:
             yield response
     except (aiohttp.ClientError, OSError) as error:
         raise errors.Unavailable(f"{service}: {http_responses.describe(error)}") from error

@@ -70,8 +70,10 @@ def parse_matchers(text: str) -> tuple[Matcher, ...]:
     matchers = tuple(map(_parse_one, items))
     for item, matcher in zip(items, matchers, strict=True):
         if not item.endswith('"') and (matcher.value.startswith(("=", "'")) or _SECOND_MATCHER.search(matcher.value)):
-            raise ValueError(f"{item!r} compares {matcher.label} with {matcher.value!r}; expected one of = != =~ !~, "
-                             "a value in double quotes, and commas between matchers")  # fmt: skip
+            raise ValueError(
+                f"{item!r} compares {matcher.label} with {matcher.value!r}; expected one of = != =~ !~, "
+                "a value in double quotes, and commas between matchers"
+            )
     return matchers
 
 
@@ -91,8 +93,9 @@ def _with_double_quotes(text: str) -> str:
 def _parse_one(text: str, *, is_foreign: bool = False) -> Matcher:
     head = _LABEL_AND_OPERATOR.match(text)
     if head is None:
-        raise ValueError(f"{text!r} is not a matcher; expected label, one of = != =~ !~, and a value, "
-                         'as in severity="critical"')  # fmt: skip
+        raise ValueError(
+            f'{text!r} is not a matcher; expected label, one of = != =~ !~, and a value, as in severity="critical"'
+        )
     label = _unquote(head["label"], text)
     value = _unquote(text[head.end() :].strip(), text)
     try:

@@ -32,8 +32,8 @@ class StrictLoader(yaml.SafeLoader):
         """The number of values in each complete node, with expanded aliases."""
 
     def compose_node(self, parent: Any, index: Any) -> Any:
-        event = self.peek_event()
-        before = self._written + self._aliased  # type: ignore[no-untyped-call]
+        event = self.peek_event()  # type: ignore[no-untyped-call]
+        before = self._written + self._aliased
         node = super().compose_node(parent, index)
         if not isinstance(event, yaml.AliasEvent):
             self._written += 1

@@ -188,10 +188,12 @@ class RuleExamination:
                 self._series[key] = self._without_blind_spots(series, scrape_configs)
         self._known = {}
         return [
-            rule for rule in self.candidates
-            if (found := self._read_rule(rule, 0)).has_series and found.has_failures
+            rule
+            for rule in self.candidates
+            if (found := self._read_rule(rule, 0)).has_series
+            and found.has_failures
             and (found.has_name or found.is_selected_by_name or self._identity & rule.labels.keys())
-        ]  # fmt: skip
+        ]
 
     def _without_blind_spots(self, series: list[Series], scrape_configs: Sequence[Any]) -> list[Series]:
         canary = self._canary

@@ -145,10 +145,17 @@ class Course:
             sample_size = math.inf
         sizes = {name: one.counters.requests for name, one in samples.items()}
         context = Context(now, 1 / _TIMES, 1.0, _CERTAIN, sample_size=sample_size)
-        harms = self.harms.add(served, past, rules, context, sizes)
+        harms = self.harms.add(canary=served, stable=past, rules=rules, context=context, sample_sizes=sizes)
         slowness = self.slowness.add(_undilute(served, baseline.stable, share), past, seconds)
         slow_endpoints = self.slow_endpoints.add(served, past, seconds, harms)
-        return Course(harms, now, slowness, slow_endpoints, unrefused, 0.0 if served.requests else waited)
+        return Course(
+            harms,
+            seconds=now,
+            slowness=slowness,
+            slow_endpoints=slow_endpoints,
+            unrefused=unrefused,
+            idle_seconds=0.0 if served.requests else waited,
+        )
 
     def find(self, limits: DetectionLimits, application: Course, kinds: Container[Harm]) -> list[Sign]:
         """Clear harm is only a suspicion, because nothing shows that the release is its cause."""

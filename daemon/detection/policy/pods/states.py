@@ -249,7 +249,13 @@ def judge_pods(
 def observe_alone(pods: Sequence[MeasuredPod]) -> PodObservation:
     """The pods of a promoted version. The previous version no longer runs, and counts as one pod that is well."""
     running = _running(pods)
-    return PodObservation(pods, (MeasuredPod("", ()),), sum(pod.is_ready for pod in running), len(running), True)
+    return PodObservation(
+        canary=pods,
+        stable=(MeasuredPod("", ()),),
+        ready=sum(pod.is_ready for pod in running),
+        wanted=len(running),
+        is_stable_well=True,
+    )
 
 
 def has_run_out_of_memory(history: PodHistory) -> bool:

@@ -41,9 +41,11 @@ class _Period:
 
     def add(self, new: _Period, kept: float = 1.0) -> _Period:
         return _Period(
-            self.seconds * kept + new.seconds, self.canary * kept + new.canary,
-            self.stable * kept + new.stable, self.expected * kept + new.expected,
-        )  # fmt: skip
+            self.seconds * kept + new.seconds,
+            self.canary * kept + new.canary,
+            self.stable * kept + new.stable,
+            self.expected * kept + new.expected,
+        )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -210,20 +210,32 @@ def add_interval(
     now = before.seconds + seconds
     if canary and stable and limits.min_share:
         before, of_pods = _add_given_up(before, of_pods, pod_seconds or seconds)
-    uncounted, gateway = _add_uncounted(before, of_pods[0], gateway, seconds, split if limits.min_share else None)
+    uncounted, gateway = _add_uncounted(
+        before, served=of_pods[0], gateway=gateway, seconds=seconds, split=split if limits.min_share else None
+    )
     is_by_gateway = _is_by_gateway(before, of_pods[0], gateway, split)
     added = dataclasses.replace(before, seconds=now, is_by_gateway=is_by_gateway, uncounted=uncounted)
     if canary or stable or (gateway and now - before.pods_read_at > _UNREAD_SECONDS):
         covered = (pod_seconds or seconds) if canary or stable else now - before.pods_read_at
-        added = _add_pods(added, canary, stable, of_pods, covered, limits, split=split)
+        added = _add_pods(
+            before=added, canary=canary, stable=stable, sums=of_pods, seconds=covered, limits=limits, split=split
+        )
     sums = (gateway.canary, gateway.stable) if gateway and added.is_by_gateway else of_pods
     served, baseline = (_with_hung_as_failed(one, added, limits) for one in sums)
-    added = _add_answers(added, sums, (len(canary), len(stable)), seconds, split, limits=limits, gateway=gateway)
+    added = _add_answers(
+        before=added,
+        sums=sums,
+        read=(len(canary), len(stable)),
+        seconds=seconds,
+        split=split,
+        limits=limits,
+        gateway=gateway,
+    )
     kept = min(math.exp(-seconds / _RATE_MEMORY_SECONDS), before.seconds / now)
     recent = math.exp(-seconds / recent_load.MEMORY_SECONDS)
     rejected = (round(count) for one in sums for count in (one.requests, _count_rejected(one)))
     return dataclasses.replace(
-        _add_gateway(added, gateway, seconds, limits, split),
+        _add_gateway(before=added, gateway=gateway, seconds=seconds, limits=limits, split=split),
         total=before.total + to_counts(served, baseline),
         rejected=before.rejected + Counts(*rejected),
         rates=(
@@ -353,7 +365,14 @@ def _add_harms(
         rules[Harm.SLOW] = rules[Harm.SLOW]._replace(seconds=rules[Harm.ABANDONED].seconds)
     cluster = max(known.failures.clusters.size, known.gateway_failures.clusters.size)
     needed = math.log(_threshold(limits, _OTHER_PART))
-    context = Context(known.seconds, ratio, cluster, needed, known.is_after_strike, routing=routing)
+    context = Context(
+        now=known.seconds,
+        ratio=ratio,
+        cluster=cluster,
+        needed=needed,
+        is_after_strike=known.is_after_strike,
+        routing=routing,
+    )
     return harms.add(*sums, rules, context)
 
 
@@ -420,7 +439,11 @@ def _add_pods(
     backlog = before.backlog.add(canary, stable, seconds)
     failed = failures_by_location(canary, stable)
     failures = before.failures.add(
-        failed, _failures(stable), seconds, _failure_allowance(canary, limits), _threshold(limits, _FAILURES_PART)
+        canary=failed,
+        stable=_failures(stable),
+        seconds=seconds,
+        allowance=_failure_allowance(canary, limits),
+        threshold=_threshold(limits, _FAILURES_PART),
     )
     recent = math.exp(-seconds / recent_load.MEMORY_SECONDS)
     ratio = _find_ratio(split)
@@ -431,7 +454,7 @@ def _add_pods(
     return dataclasses.replace(
         before,
         failures=failures,
-        harms=_add_harms(before.harms, before, sums, limits, ratio, routing=routing),
+        harms=_add_harms(before.harms, known=before, sums=sums, limits=limits, ratio=ratio, routing=routing),
         clear_requests=(before.clear_requests[0] + sums[0].requests - sums[0].unclear, before.clear_requests[1]),
         slowness=before.slowness.add(*sums, seconds),
         slow_endpoints=before.slow_endpoints.add(*sums, seconds, before.harms),
@@ -498,13 +521,19 @@ def _add_gateway(
         sums = with_only_closed(gateway.canary), with_only_closed(gateway.stable)
     return dataclasses.replace(
         before,
-        gateway_failures=test.add(_failures(canary), _failures(stable), seconds, allowance, threshold),
+        gateway_failures=test.add(
+            canary=_failures(canary),
+            stable=_failures(stable),
+            seconds=seconds,
+            allowance=allowance,
+            threshold=threshold,
+        ),
         gateway_harms=_add_harms(
-            before.gateway_harms,
-            before,
-            sums,
-            limits,
-            _find_ratio(split),
+            harms=before.gateway_harms,
+            known=before,
+            sums=sums,
+            limits=limits,
+            ratio=_find_ratio(split),
             routing=Routing.BY_REQUEST,
             has_retries=has_retries,
         ),
@@ -719,9 +748,14 @@ def _request_seconds(histogram: RequestCounters) -> float:
 
 
 def seconds_to_detection(
-    canary_rate: float, stable_rate: float, limits: DetectionLimits, failure_probability: float = 0.05,
-    *, interval: float = 0.0, canary_pods: int = 2,
-) -> float:  # fmt: skip
+    canary_rate: float,
+    stable_rate: float,
+    limits: DetectionLimits,
+    failure_probability: float = 0.05,
+    *,
+    interval: float = 0.0,
+    canary_pods: int = 2,
+) -> float:
     """Expected time until a canary that fails this part of its requests is found, at these requests per second.
 
     ``interval``: the seconds between two measurements.

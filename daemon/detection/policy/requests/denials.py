@@ -116,7 +116,7 @@ class Denials:
             if watch.run is None:
                 watched[kind] = _Watched(watch, _Sums())
                 continue
-            sums = _add_to_sums(sums, kind, canary, stable, context.ratio)
+            sums = _add_to_sums(sums, kind, canary=canary, stable=stable, ratio=context.ratio)
             is_renamed = kind is Denial.MISSING and _can_be_renamed_assets(
                 watch.run, sums, self.usually_missing, context
             )
@@ -144,13 +144,13 @@ def _add_to_sums(sums: _Sums, kind: Denial, canary: RequestCounters, stable: Req
     surplus = canary.requests - expected
     excess = kind.count(canary.statuses) - ratio * kind.count(stable.statuses)
     return _Sums(
-        sums.expected + expected,
-        sums.squares + surplus**2,
-        sums.squares_without + (surplus - excess) ** 2,
-        sums.other_errors_of_canary + _count_other_errors(canary, kind),
-        sums.other_errors_of_stable + _count_other_errors(stable, kind),
-        sums.intervals + 1,
-        sums.coincidences + kind.count(canary.statuses) * stable.requests,
+        expected=sums.expected + expected,
+        squares=sums.squares + surplus**2,
+        squares_without=sums.squares_without + (surplus - excess) ** 2,
+        other_errors_of_canary=sums.other_errors_of_canary + _count_other_errors(canary, kind),
+        other_errors_of_stable=sums.other_errors_of_stable + _count_other_errors(stable, kind),
+        intervals=sums.intervals + 1,
+        coincidences=sums.coincidences + kind.count(canary.statuses) * stable.requests,
     )
 
 

@@ -30,7 +30,8 @@ def count_slow_answers(counters: RequestCounters, usual_seconds: float, *, at_mo
     fast_seconds = 0.0
     for bound, count in buckets:
         if bound <= limit:
-            fast, fast_seconds = count, fast_seconds + (count - fast) * bound
+            fast_seconds += (count - fast) * bound
+            fast = count
     possible = max(0.0, timed - fast)
     if at_most:
         return timed, min(possible, counters.duration / limit) if counters.duration else possible

@@ -128,7 +128,9 @@ def _widen(one: EndpointCounters) -> RequestCounters:
 
 
 def _narrow(one: RequestCounters) -> EndpointCounters:
-    return EndpointCounters(_ALL, one.requests, one.failed, one.statuses, one.duration)
+    return EndpointCounters(
+        name=_ALL, requests=one.requests, failed=one.failed, statuses=one.statuses, duration=one.duration
+    )
 
 
 def _error_share(one: EndpointCounters) -> float:
@@ -247,7 +249,8 @@ class Harms:
         if all_unmatched[0] > 0:
             lost = self._find_lost_routes((seen[0], all_unmatched[0]), (seen[1], all_unmatched[1]), context.ratio)
             for name in lost - new.keys():
-                new[name], old[name] = unmatched[0], old.get(name, _NO_REQUESTS).add(unmatched[1])
+                new[name] = unmatched[0]
+                old[name] = old.get(name, _NO_REQUESTS).add(unmatched[1])
         most_slow = math.floor(count_slow_answers(canary, 0.0, at_most=True)[1]) if canary.duration else math.inf
         # All endpoints share one probability of a false alarm.
         shared = context._replace(needed=context.needed + math.log(len(known) or 1), most_slow=most_slow)
@@ -265,7 +268,9 @@ class Harms:
                 known[name] = known.get(name, _Scope()).add(served, baseline, rules, own)
         untested = self.untested.difference(name for name in new if name not in known or known[name].has_worked)
         total = self.total.add(canary, stable, rules, context)
-        return Harms(total, known, untested, all_unmatched, denials, self.struck)
+        return Harms(
+            total, endpoints=known, untested=untested, unmatched=all_unmatched, denials=denials, struck=self.struck
+        )
 
     def _find_lost_routes(self, canary: Tally, stable: Tally, ratio: float) -> set[str]:
         """The endpoints to which the refusals without an endpoint belong. The tallies have all requests, and these.
@@ -300,7 +305,9 @@ class Harms:
                 if harm not in kinds or watch.run is None or watch.level is None or not watch.is_current(now):
                     continue
                 run = watch.run
-                if _is_harmless(name, scope, harm, run, limits, has_new_assets=self.denials.can_be_renamed_assets):
+                if _is_harmless(
+                    name, scope, harm=harm, run=run, limits=limits, has_new_assets=self.denials.can_be_renamed_assets
+                ):
                     continue
                 if not name and (watch.level < Level.CLEAR or application.excuses(harm, run, limits)):
                     continue

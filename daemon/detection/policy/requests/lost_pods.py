@@ -34,7 +34,15 @@ class LostPods:
         kept = math.exp(-seconds / _RECENT_SECONDS)
         expected = self.expected * kept + answers[1] * split.weight / (100 - split.weight)
         answered = self.answers * kept + answers[0]
-        return LostPods(split.canary_pods, since_loss, most_read, silent, answered, expected, since_gain)
+        return LostPods(
+            ready=split.canary_pods,
+            seconds_since_loss=since_loss,
+            most_read=most_read,
+            silent=silent,
+            answers=answered,
+            expected=expected,
+            seconds_since_gain=since_gain,
+        )
 
     @property
     def seconds_since_change(self) -> float:

@@ -55,7 +55,15 @@ class NoAnswer:
         if source not in {None, reading.source}:
             return dataclasses.replace(self, knows_pods=knows_pods)
         seconds = self.seconds + reading.seconds if source else 0.0
-        return NoAnswer(False, self.sent + sent, self.lost + lost, seconds, source, knows_pods, reading.canary is None)
+        return NoAnswer(
+            has_answered=False,
+            sent=self.sent + sent,
+            lost=self.lost + lost,
+            seconds=seconds,
+            source=source,
+            knows_pods=knows_pods,
+            is_undivided=reading.canary is None,
+        )
 
     @property
     def _is_proof(self) -> bool:

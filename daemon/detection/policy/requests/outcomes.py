@@ -53,7 +53,14 @@ class _Clusters:
     def add(self, stable: Tallies, seconds: float) -> _Clusters:
         block = persistence.merge((self.block, stable))
         if self.seconds + seconds < _BLOCK_SECONDS:
-            return _Clusters(self.previous, block, self.seconds + seconds, self.sizes, self.blocks, self.has_bursts)
+            return _Clusters(
+                self.previous,
+                block,
+                seconds=self.seconds + seconds,
+                sizes=self.sizes,
+                blocks=self.blocks,
+                has_bursts=self.has_bursts,
+            )
         tallies = (*self.previous, *block.values())
         size = persistence.cluster_size(tallies)
         sizes = self.sizes
@@ -63,7 +70,14 @@ class _Clusters:
         if size is not None and not has_burst:
             sizes = sizes * _CLUSTER_MEMORY + min(size, 2 * persistence.MAX_CLUSTER)
             blocks = blocks * _CLUSTER_MEMORY + 1
-        return _Clusters(tuple(block.values()), {}, 0.0, sizes, blocks, self.has_bursts or has_burst)
+        return _Clusters(
+            previous=tuple(block.values()),
+            block={},
+            seconds=0.0,
+            sizes=sizes,
+            blocks=blocks,
+            has_bursts=self.has_bursts or has_burst,
+        )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -109,12 +123,19 @@ class OutcomeTest:
         steps = self.steps if rise > 0 else ()
         if rise > 0 and counts.stable:
             rate = baseline[1] / baseline[0] + allowance.warm_up
-            steps = persistence.append(steps, Step(seconds, canary, stable, rate, peak.rate))
+            steps = persistence.append(steps, Step(seconds, canary, stable=stable, rate=rate, peak=peak.rate))
         is_suspected = evidence.seconds - self.suspected_at < _SUSPECTED_SECONDS
         added = OutcomeTest(
-            evidence, rise, steps, self.lifetime + counts, self.clusters.add(stable, seconds), peak,
-            self.difference if is_suspected else None, self.suspected_at, self.review_at,
-        )  # fmt: skip
+            evidence,
+            rise,
+            steps=steps,
+            lifetime=self.lifetime + counts,
+            clusters=self.clusters.add(stable, seconds),
+            peak=peak,
+            difference=self.difference if is_suspected else None,
+            suspected_at=self.suspected_at,
+            review_at=self.review_at,
+        )
         is_due = evidence.value >= threshold * _FIRST_EVIDENCE and evidence.seconds >= self.review_at
         return _review(added, allowance, threshold) if is_due else added
 

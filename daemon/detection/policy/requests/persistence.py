@@ -128,9 +128,12 @@ def _join(steps: Sequence[Step]) -> Step:
     weights = [total(step.canary.values())[0] for step in steps]
     rate = sum(weight * step.rate for weight, step in zip(weights, steps, strict=True)) / (sum(weights) or 1.0)
     return Step(
-        sum(step.seconds for step in steps), merge(step.canary for step in steps),
-        merge(step.stable for step in steps), rate, max(step.peak for step in steps),
-    )  # fmt: skip
+        seconds=sum(step.seconds for step in steps),
+        canary=merge(step.canary for step in steps),
+        stable=merge(step.stable for step in steps),
+        rate=rate,
+        peak=max(step.peak for step in steps),
+    )
 
 
 def log_ratio(first: Tally, second: Tally) -> float:
@@ -200,7 +203,8 @@ class _Window:
         self._allowance = allowance
         self._cluster = cluster
         self._sum = _join(steps)
-        self._canary, self._stable = total(self._sum.canary.values()), total(self._sum.stable.values())
+        self._canary = total(self._sum.canary.values())
+        self._stable = total(self._sum.stable.values())
         tolerance = allowance.tolerance - allowance.warm_up
         self._margin = max(tolerance, allowance.relative * self._sum.rate + self._spread())
 

@@ -32,13 +32,13 @@ class Load:
 
     def add(self, counters: RequestCounters, pods: int, kept: float) -> Load:
         return Load(
-            self.per_pod * kept + counters.requests / max(pods, 1),
-            self.timed * kept + timed_requests(counters),
-            self.duration * kept + counters.duration,
-            self.requests * kept + counters.requests,
-            self.refused * kept + counters.rejected - counters.other_rejected,
-            decayed(self.histogram, counters, kept),
-            self.failed * kept + counters.failed,
+            per_pod=self.per_pod * kept + counters.requests / max(pods, 1),
+            timed=self.timed * kept + timed_requests(counters),
+            duration=self.duration * kept + counters.duration,
+            requests=self.requests * kept + counters.requests,
+            refused=self.refused * kept + counters.rejected - counters.other_rejected,
+            histogram=decayed(self.histogram, counters, kept),
+            failed=self.failed * kept + counters.failed,
         )
 
     @property

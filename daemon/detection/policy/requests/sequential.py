@@ -58,9 +58,11 @@ class Counts:
 
     def __add__(self, other: Counts) -> Counts:
         return Counts(
-            self.canary + other.canary, self.canary_failed + other.canary_failed,
-            self.stable + other.stable, self.stable_failed + other.stable_failed,
-        )  # fmt: skip
+            self.canary + other.canary,
+            self.canary_failed + other.canary_failed,
+            self.stable + other.stable,
+            self.stable_failed + other.stable_failed,
+        )
 
 
 NO_REQUESTS = Counts(0, 0, 0, 0)
@@ -118,11 +120,11 @@ def update(
     kept = math.exp(-seconds / _RATE_MEMORY_SECONDS)
     return SequentialTest(
         evidence.excesses,
-        evidence.reserve - moved,
-        grown,
-        evidence.seconds + seconds,
-        evidence.stable_requests * kept + counts.stable,
-        evidence.stable_failures * kept + counts.stable_failed,
+        reserve=evidence.reserve - moved,
+        bets=grown,
+        seconds=evidence.seconds + seconds,
+        stable_requests=evidence.stable_requests * kept + counts.stable,
+        stable_failures=evidence.stable_failures * kept + counts.stable_failed,
     )
 
 
@@ -135,7 +137,9 @@ def seconds_to_decision(
     base = _MIN_RATE * 10
     best = 0.0
     for excess in EXCESSES:
-        canary_bet, stable_bet, reference = _bets(canary_rate, stable_rate, base, excess, tolerance)
+        canary_bet, stable_bet, reference = _bets(
+            canary=canary_rate, stable=stable_rate, rate=base, excess=excess, tolerance=tolerance
+        )
         growth = canary_rate * _mean_log(failure_probability, canary_bet, reference + tolerance)
         growth += stable_rate * _mean_log(base, -stable_bet, reference)
         best = max(best, growth)
@@ -151,7 +155,9 @@ def _mean_log(probability: float, bet: float, reference: float) -> float:
 
 
 def _log_e_value(counts: Counts, rate: float, excess: float | None, tolerance: float) -> float:
-    canary_bet, stable_bet, reference = _bets(counts.canary, counts.stable, rate, excess, tolerance)
+    canary_bet, stable_bet, reference = _bets(
+        counts.canary, counts.stable, rate=rate, excess=excess, tolerance=tolerance
+    )
     shifted = reference + tolerance
     return (
         counts.canary_failed * math.log1p(canary_bet * (1 - shifted))

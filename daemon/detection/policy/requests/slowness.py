@@ -207,7 +207,14 @@ class Slowness:
             )
             spell = _Spell(len(self.latest) <= 1, (means,), self.spent, was_fast)
         recent = (*self.recent, means)[-_RECENT_BLOCKS:]
-        return Slowness(_Block(), latest, in_a_row, slow[-1].means if is_suspected else None, spell, recent)
+        return Slowness(
+            unfinished=_Block(),
+            latest=latest,
+            slow_in_a_row=in_a_row,
+            suspected=slow[-1].means if is_suspected else None,
+            spell=spell,
+            recent=recent,
+        )
 
     @property
     def is_far_slower(self) -> bool:

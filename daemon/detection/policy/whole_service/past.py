@@ -76,7 +76,16 @@ class Past:
         pace = self.pace.add(reading, kept=_fade(reading.seconds, self.pace.requests))
         period = self.latest_seconds + reading.seconds
         worse_seconds = self.worse_seconds + reading.seconds
-        past = Past(earlier, latest, period, pace, self.latest_pace.add(reading), lifetime, self.well, worse_seconds)
+        past = Past(
+            earlier,
+            latest,
+            latest_seconds=period,
+            pace=pace,
+            latest_pace=self.latest_pace.add(reading),
+            lifetime=lifetime,
+            well=self.well,
+            worse_seconds=worse_seconds,
+        )
         if period < _PERIOD_SECONDS or latest.requests < _PERIOD_REQUESTS:
             return past
         change = max(weigh_worse(latest, than=earlier), weigh_worse(earlier, than=latest))

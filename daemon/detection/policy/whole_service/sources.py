@@ -58,7 +58,9 @@ class SourceState:
         course = self.course if is_undivided == self.is_undivided else Course()
         if is_undivided:
             baseline = self.baseline._replace(rate=self.baseline.rate * reading.coverage, start_seconds=start_seconds)
-            course = course.add(reading.whole, reading.seconds, baseline, limits, share)
+            course = course.add(
+                served=reading.whole, seconds=reading.seconds, baseline=baseline, limits=limits, share=share
+            )
         else:
             course = course.add(reading.stable, reading.seconds, self.baseline._replace(rate=0.0), limits)
         recent = _keep_recent((*self.recent, reading)) if reading.requests else self.recent

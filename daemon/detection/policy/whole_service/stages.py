@@ -91,7 +91,7 @@ def add(
     state, reading = service.sources.get(new.source, SourceState()).batch(new, share)
     troubles = service.troubles
     if reading is not None and (start_seconds is not None or service.watched_since):
-        state = state.compare(reading, limits, share, start_seconds or 0.0, at)
+        state = state.compare(reading, limits, share=share, start_seconds=start_seconds or 0.0, at=at)
         is_new_version = share == 1 and start_seconds is not None
         compared = {**service.sources, new.source: state}
         course, found = trouble.describe(compared, new.source, limits, share, is_new_version=is_new_version)

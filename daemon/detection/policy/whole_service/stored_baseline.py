@@ -86,7 +86,13 @@ def _load_counters(rows: Sequence[Served]) -> RequestCounters:
         duration=total.seconds,
         statuses=_load_statuses(total),
         endpoints=tuple(
-            EndpointCounters(row.endpoint, row.requests, row.failed, _load_statuses(row), row.seconds)
+            EndpointCounters(
+                name=row.endpoint,
+                requests=row.requests,
+                failed=row.failed,
+                statuses=_load_statuses(row),
+                duration=row.seconds,
+            )
             for row in endpoints
         ),
     )

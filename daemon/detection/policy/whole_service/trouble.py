@@ -180,7 +180,15 @@ def _build_symptom(source: Source, state: SourceState, baseline: Baseline, worse
     before = rate(symptoms.count_symptom(usual, "", slower_than))
     usual_share, harmed_share = symptoms.bound_shares(before, rate(worse.counted))
     usual_rate = before * _find_usual_rate(baseline, worse.endpoint)
-    return Symptom(source, worse.endpoint, slower_than, usual_share, harmed_share, state.is_undivided, usual_rate)
+    return Symptom(
+        source,
+        worse.endpoint,
+        slower_than=slower_than,
+        usual_share=usual_share,
+        harmed_share=harmed_share,
+        is_undivided=state.is_undivided,
+        usual_rate=usual_rate,
+    )
 
 
 def _forget_mild_runs(course: Course) -> Course:
@@ -234,9 +242,9 @@ def _list_worse(state: SourceState, baseline: Baseline, limits: DetectionLimits,
                 yield _Worse(
                     text,
                     harm,
-                    endpoint,
-                    run.canary,
-                    before,
+                    endpoint=endpoint,
+                    counted=run.canary,
+                    usual_share=before,
                     seconds=course.seconds - run.began_at,
                     quiet=course.seconds - run.harmed_at,
                     is_lasting=watch.level is Level.LASTING,
@@ -244,7 +252,7 @@ def _list_worse(state: SourceState, baseline: Baseline, limits: DetectionLimits,
                 )
         slowness = course.slow_endpoints.by_name.get(endpoint) if endpoint else course.slowness
         if counts_speed and slowness is not None:
-            yield from _list_far_slower(slowness, endpoint, baseline, limits, words)
+            yield from _list_far_slower(slowness, endpoint, baseline=baseline, limits=limits, words=words)
 
 
 def _list_far_slower(
@@ -258,11 +266,11 @@ def _list_far_slower(
     # Only the last blocks of the spell have kept their counters.
     times = slowness.spell.seconds / sum(block.seconds for block in slowness.latest)
     yield _Worse(
-        slowness.describe_spell(_name(endpoint), (words.durations, words.before)),
-        Harm.SLOW,
-        endpoint,
-        (times * requests, times * slow),
-        rate(symptoms.count_slower(usual, limit)),
+        text=slowness.describe_spell(_name(endpoint), (words.durations, words.before)),
+        harm=Harm.SLOW,
+        endpoint=endpoint,
+        counted=(times * requests, times * slow),
+        usual_share=rate(symptoms.count_slower(usual, limit)),
         seconds=slowness.spell.seconds,
         quiet=slowness.unfinished.seconds,
         is_lasting=slowness.is_extreme(limits, is_overloaded=False),

@@ -220,7 +220,9 @@ class EvidenceCollector:
         if log is not None:
             content, is_truncated = log
             is_truncated = is_truncated or content.count(b"\n") >= max_lines
-            self._collected.logs.append(Log(pod, container, previous, content, is_truncated))
+            self._collected.logs.append(
+                Log(pod, container, previous=previous, content=content, is_truncated=is_truncated)
+            )
 
     # -- events
 

@@ -246,7 +246,9 @@ class ConfigMapEvidenceStore:
         limits = self._limits
         listed = limit_missing(sorted(map(self._redactor.redact, missing)))
         texts = {
-            "summary.txt": summary.write_summary(canary, record, collected, listed, now, self._redactor, limits),
+            "summary.txt": summary.write_summary(
+                canary, record, collected=collected, missing=listed, now=now, redactor=self._redactor, limits=limits
+            ),
             "events.txt": summary.write_events(collected.events, self._redactor, limits),
             "template.diff": diff,
         }

@@ -134,17 +134,24 @@ class HttpClient:
         self._temporary_error_text = temporary_error_text
 
     async def post(
-        self, url: yarl.URL, body: bytes, headers: Mapping[str, str], *, secrets: Collection[str] = (),
+        self,
+        url: yarl.URL,
+        body: bytes,
+        headers: Mapping[str, str],
+        *,
+        secrets: Collection[str] = (),
         is_url_secret: bool = False,
-    ) -> PostResponse:  # fmt: skip
+    ) -> PostResponse:
         """Raises Unavailable, RateLimited or Rejected. These errors contain none of the ``secrets``, and with
         ``is_url_secret`` only the host and the port of the URL."""
         secrets = [*secrets, *(_find_secrets(str(url)) if is_url_secret else ())]
-        return await self._send("POST", url, body, {"Content-Type": "application/json", **headers}, secrets)
+        return await self._send(
+            method="POST", url=url, body=body, headers={"Content-Type": "application/json", **headers}, secrets=secrets
+        )
 
     async def find(self, url: yarl.URL, headers: Mapping[str, str], *, secrets: Collection[str] = ()) -> PostResponse:
         """Sends GET. Raises like ``post``, except for the status 404."""
-        return await self._send("GET", url, None, headers, secrets)
+        return await self._send(method="GET", url=url, body=None, headers=headers, secrets=secrets)
 
     async def _send(
         self, method: str, url: yarl.URL, body: bytes | None, headers: Mapping[str, str], secrets: Collection[str]
@@ -152,9 +159,17 @@ class HttpClient:
         service = f"{self._service} at {url.origin()}"
         timeout = http_responses.NO_TIMEOUT
         try:
-            async with asyncio.timeout(self._timeout), self._session.request(
-                method, url, data=body, headers=headers, timeout=timeout, allow_redirects=False,
-            ) as response:  # fmt: skip
+            async with (
+                asyncio.timeout(self._timeout),
+                self._session.request(
+                    method,
+                    url,
+                    data=body,
+                    headers=headers,
+                    timeout=timeout,
+                    allow_redirects=False,
+                ) as response,
+            ):
                 content, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
                 status = response.status
                 response_headers = response.headers

@@ -90,7 +90,8 @@ def _build_event(notice: Notice, kind: ObjectKind, name: str, uid: str, *, is_wa
         "apiVersion": EVENTS.api_version,
         "kind": EVENTS.kind,
         "metadata": {
-            "name": f"{name[: _MAX_NAME_LENGTH - 17].rstrip('-.')}.{digest}", "namespace": summary.namespace,
+            "name": f"{name[: _MAX_NAME_LENGTH - 17].rstrip('-.')}.{digest}",
+            "namespace": summary.namespace,
         },
         "involvedObject": {
             "apiVersion": kind.api_version,
@@ -108,7 +109,7 @@ def _build_event(notice: Notice, kind: ObjectKind, name: str, uid: str, *, is_wa
         "firstTimestamp": at,
         "lastTimestamp": at,
         "count": 1,
-    }  # fmt: skip
+    }
 
 
 def _build_reason(key: str) -> str:

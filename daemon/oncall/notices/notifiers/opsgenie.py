@@ -66,8 +66,9 @@ class Options(NotifierOptions):
     """Whether to close an alert when its rollback or trouble has ended. With false, Pullback closes none."""
     responders: Annotated[tuple[Responder, ...], pydantic.Field(max_length=50)] = ()
     """Who is notified. Empty: the team of the integration decides."""
-    tags: Annotated[tuple[Annotated[str, pydantic.Field(min_length=1, max_length=50)], ...],
-                    pydantic.Field(max_length=20)] = ("pullback",)  # fmt: skip
+    tags: Annotated[
+        tuple[Annotated[str, pydantic.Field(min_length=1, max_length=50)], ...], pydantic.Field(max_length=20)
+    ] = ("pullback",)
     """Tags for routing rules."""
 
 

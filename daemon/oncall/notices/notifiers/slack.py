@@ -160,9 +160,15 @@ class SlackNotifier:
         message = self._build_message(notice)
         try:
             await self.slack.call(
-                self.slack.api.chat_update, channel=channel, ts=ts, text=message.text, blocks=message.blocks,
-                metadata=_build_metadata(notice), link_names=False, parse="none",
-            )  # fmt: skip
+                self.slack.api.chat_update,
+                channel=channel,
+                ts=ts,
+                text=message.text,
+                blocks=message.blocks,
+                metadata=_build_metadata(notice),
+                link_names=False,
+                parse="none",
+            )
         except errors.NotFound:
             return False
         return True
@@ -199,10 +205,19 @@ class SlackNotifier:
         # channel.
         broadcast = True if thread and notice.summary.state is RollbackState.ACTION_REQUIRED else None
         response = await self.slack.call(
-            self.slack.api.chat_postMessage, channel=channel, text=message.text, blocks=message.blocks,
-            thread_ts=thread or None, reply_broadcast=broadcast, metadata=_build_metadata(notice),
-            mrkdwn=bool(thread), parse="none", link_names=False, unfurl_links=False, unfurl_media=False,
-        )  # fmt: skip
+            self.slack.api.chat_postMessage,
+            channel=channel,
+            text=message.text,
+            blocks=message.blocks,
+            thread_ts=thread or None,
+            reply_broadcast=broadcast,
+            metadata=_build_metadata(notice),
+            mrkdwn=bool(thread),
+            parse="none",
+            link_names=False,
+            unfurl_links=False,
+            unfurl_media=False,
+        )
         if not response.get("channel") or not response.get("ts"):
             raise errors.Unavailable("Slack: chat.postMessage answered without channel and ts")
         if not thread:
@@ -267,9 +282,11 @@ class SlackClient:
             raise errors.Unavailable(f"{self._name}: expected a JSON object in the answer") from error
 
     async def search(
-        self, method: Callable[..., Awaitable[AsyncSlackResponse]], is_match: Callable[[dict[str, Any]], bool],
+        self,
+        method: Callable[..., Awaitable[AsyncSlackResponse]],
+        is_match: Callable[[dict[str, Any]], bool],
         **arguments: Any,
-    ) -> str:  # fmt: skip
+    ) -> str:
         """The ``ts`` of the first message that matches. Empty if there is none, or without the permission to search."""
         cursor: str | None = None
         for _ in range(_MAX_PAGES):

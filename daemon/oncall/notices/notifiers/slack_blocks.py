@@ -100,8 +100,11 @@ def build_message(summary: NoticeSummary, *, has_buttons: bool = False, mention:
     # Commands have priority over facts.
     buttons = [_button_block(summary)] if has_buttons and summary.buttons else []
     last_blocks = [
-        *_command_blocks(body.other_commands), *_link_blocks(summary.links), *buttons, _context_block(summary)
-    ]  # fmt: skip
+        *_command_blocks(body.other_commands),
+        *_link_blocks(summary.links),
+        *buttons,
+        _context_block(summary),
+    ]
     free = _MAX_TOTAL_LENGTH - sum(map(_text_length, (*blocks, *last_blocks)))
     blocks += _fact_blocks(summary.facts, free)
     short_text = escape(f"{title}\n{text.clean(summary.description).strip()}".strip(), _MAX_SECTION_LENGTH)

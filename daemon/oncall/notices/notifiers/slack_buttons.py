@@ -318,7 +318,16 @@ class SlackInteractions:
             if channel.options.buttons is not None
         }
         canary = CanaryRef(target.namespace, target.canary)
-        return Click(target.button, canary, target.key, target.message, person, users, target.choice, target.to)
+        return Click(
+            target.button,
+            canary,
+            key=target.key,
+            message=target.message,
+            person=person,
+            users=users,
+            choice=target.choice,
+            revert_target=target.to,
+        )
 
     async def _run(self, click: Click, reason: str) -> None:
         try:
@@ -348,15 +357,28 @@ class SlackInteractions:
         message = slack_blocks.build_result(reply.text, reply.details)
         metadata = {"event_type": EVENT_TYPE, "event_payload": {"dedup_key": click.key, "key": key}}
         await self._slack.call(
-            self._slack.api.chat_postMessage, channel=channel, thread_ts=thread, text=message.text,
-            blocks=message.blocks, metadata=metadata, mrkdwn=False, parse="none", link_names=False,
-            unfurl_links=False, unfurl_media=False,
-        )  # fmt: skip
+            self._slack.api.chat_postMessage,
+            channel=channel,
+            thread_ts=thread,
+            text=message.text,
+            blocks=message.blocks,
+            metadata=metadata,
+            mrkdwn=False,
+            parse="none",
+            link_names=False,
+            unfurl_links=False,
+            unfurl_media=False,
+        )
 
     async def _show_refusal(self, click: Click, error: ClickRefusedError) -> None:
         """Only the person who has clicked sees it."""
         message = slack_blocks.build_refusal(str(error), error.command)
         await self._slack.call(
-            self._slack.api.chat_postEphemeral, channel=click.message.partition(":")[0], user=click.person,
-            text=message.text, blocks=message.blocks, parse="none", link_names=False,
-        )  # fmt: skip
+            self._slack.api.chat_postEphemeral,
+            channel=click.message.partition(":")[0],
+            user=click.person,
+            text=message.text,
+            blocks=message.blocks,
+            parse="none",
+            link_names=False,
+        )

@@ -69,11 +69,15 @@ def page(facts: ReleaseFacts, record: CanaryRevision, key: str, account: Account
 
 
 def close(facts: ReleaseFacts, record: CanaryRevision, key: str, reason: str) -> Notice:
-    return revision_notices.build_closing(record, facts.canary, key, facts.severity, reason, facts.now)
+    return revision_notices.build_closing(
+        record, facts.canary, key=key, severity=facts.severity, reason=reason, at=facts.now
+    )
 
 
 def summarize(facts: ReleaseFacts, record: CanaryRevision, key: str, account: Account) -> NoticeSummary:
-    return revision_notices.summarize(record, facts.canary, key, facts.severity, account, facts.now)
+    return revision_notices.summarize(
+        record, facts.canary, key=key, severity=facts.severity, account=account, received_at=facts.now
+    )
 
 
 def read_workload(canary: Canary, workloads: Mapping[str, Workload]) -> Workload | None:

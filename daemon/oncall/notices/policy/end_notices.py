@@ -58,7 +58,7 @@ def find_ends_of_pages(facts: ReleaseFacts) -> Iterator[DueNotice]:
         replacement = alarm_ends.end_page_by_replacement(_read_moment(facts, record), page)
         if facts.style is not ChannelStyle.INCIDENT:
             if page.revision not in replaced_revisions:  # one message ends all pages about a version
-                yield from _follow_page(facts, record, page, key, replacement)
+                yield from _follow_page(facts, record, page=page, key=key, replacement=replacement)
             if replacement is not None:
                 replaced_revisions.add(page.revision)
         elif replacement is not None:
@@ -86,7 +86,13 @@ def _follow_page(
 
 def _read_moment(facts: ReleaseFacts, record: CanaryRevision) -> alarm_ends.Moment:
     return alarm_ends.Moment(
-        facts.now, facts.canary, record, facts.revisions, facts.rollbacks, facts.destinations, facts.limit
+        facts.now,
+        facts.canary,
+        record=record,
+        revisions=facts.revisions,
+        rollbacks=facts.rollbacks,
+        destinations=facts.destinations,
+        limit=facts.limit,
     )
 
 

@@ -26,7 +26,7 @@ def plan_page(
     alerts = _list_alerts(canary)
     is_held = _list_holding(canary) and _can_hold(canary)
     is_due = alerts and not is_held and _needs_warning(record, canary)
-    return _build(record, canary, alerts, style, severity, now) if is_due else None
+    return _build(record, canary, alerts=alerts, style=style, severity=severity, now=now) if is_due else None
 
 
 def still_fires(record: CanaryRevision, canary: Canary) -> bool:
@@ -79,5 +79,13 @@ def _build(
     key = f"firing-{record.attempt}"
     facts = tuple(Fact("Alert", f"{one.alertname} since {one.starts_at:%Y-%m-%d %H:%M:%SZ}") for one in alerts[:5])
     since = min((one.starts_at for one in alerts), default=now)
-    summary = summarize(record, canary, key, severity, describe_older(alerts, record), since, facts=facts)
+    summary = summarize(
+        record,
+        canary,
+        key=key,
+        severity=severity,
+        account=describe_older(alerts, record),
+        received_at=since,
+        facts=facts,
+    )
     return build_page(key, summary, style, now)

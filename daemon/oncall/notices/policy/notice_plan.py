@@ -210,10 +210,10 @@ def plan_notices(
         Notice(
             one.key,
             one.action,
-            escalation if channel.style is ChannelStyle.INCIDENT and one.key in _ESCALATION_KEYS else summary,
-            one.entry.at,
-            prefix + _choose_text(one, summary),
-            one.included_keys,
+            summary=escalation if channel.style is ChannelStyle.INCIDENT and one.key in _ESCALATION_KEYS else summary,
+            at=one.entry.at,
+            text=prefix + _choose_text(one, summary),
+            included_keys=one.included_keys,
             is_page=_is_page(one, planned, record, channel),
         )
         for one in planned
@@ -398,6 +398,7 @@ def undelivered_states(record: Rollback, now: datetime.datetime) -> tuple[Delive
     Rejected notices cannot be delivered any more, so they do not count for longer.
     """
     return tuple(
-        state for state in record.notices
+        state
+        for state in record.notices
         if state.pending or (state.rejected and (state.rejected_at is None or now - state.rejected_at < _MAX_AGE))
-    )  # fmt: skip
+    )

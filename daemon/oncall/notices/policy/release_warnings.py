@@ -66,7 +66,9 @@ def _find_firing_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
     if _is_rolled_back(facts):
         return  # the rollback has its own notices
     for record in facts.recent:
-        yield DueNotice(record, firing_alert.plan_page(record, canary, facts.style, facts.severity, facts.now))
+        yield DueNotice(
+            record, firing_alert.plan_page(record, canary, style=facts.style, severity=facts.severity, now=facts.now)
+        )
         if suppressed := firing_alert.list_suppressed(record, canary):
             yield DueNotice(record, due.warn(facts, record, "firing-suppressed", describe_older(suppressed, record)))
 
@@ -120,7 +122,9 @@ def _find_missed_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
             one for one in lasting if incidents.is_paged(facts, record, missed_alerts.notice_key(record, one))
         ]
         for missed in due_alerts:
-            notice = revision_notices.build_missed_alert_notice(record, canary, missed, facts.style, facts.severity)
+            notice = revision_notices.build_missed_alert_notice(
+                record, canary, missed=missed, style=facts.style, severity=facts.severity
+            )
             yield DueNotice(record, notice)
 
 
@@ -163,7 +167,7 @@ def _find_alert_holds(facts: ReleaseFacts) -> Iterator[DueNotice]:
 def find_differences(facts: ReleaseFacts) -> Iterator[DueNotice]:
     for record in facts.recent:
         notice = revision_notices.build_difference_notice(
-            record, facts.canary, facts.style, facts.severity, facts.limit
+            record, facts.canary, style=facts.style, severity=facts.severity, limit=facts.limit
         )
         yield DueNotice(record, notice)
 
@@ -198,7 +202,10 @@ def find_lost_protection(facts: ReleaseFacts) -> Iterator[DueNotice]:
             continue
         why = releases.explain_protection(state.detail, is_known=state.state is protection.State.NOT_PROTECTED)
         account = releases.describe_lost_protection(record, why, state.fix)
-        yield DueNotice(record, due.warn(facts, record, "unprotected", account, (Fact("Weight", f"{weight:g}%"),)))
+        yield DueNotice(
+            record,
+            due.warn(facts, record, kind="unprotected", account=account, details=(Fact("Weight", f"{weight:g}%"),)),
+        )
 
 
 def find_unreached_webhooks(facts: ReleaseFacts) -> Iterator[DueNotice]:
@@ -346,11 +353,11 @@ find_missed_alerts = incidents.manage(
     "missed-alert-", _find_missed_alerts, "the alert has ended, or a rollback or another release has followed"
 )
 find_outage_incidents = incidents.manage(
-    "outage-",
-    _find_outage_incidents,
-    "stable has ready pods again",
-    lambda facts, _: not has_stable_pods(facts.destinations(facts.canary)),
-    _OUTAGE_SECONDS,
+    prefix="outage-",
+    find=_find_outage_incidents,
+    end="stable has ready pods again",
+    lasts=lambda facts, _: not has_stable_pods(facts.destinations(facts.canary)),
+    calm_seconds=_OUTAGE_SECONDS,
 )
 _PAGES: dict[str, Finder] = {
     "firing-alerts": find_firing_alerts,
@@ -371,11 +378,11 @@ _PAGES: dict[str, Finder] = {
         "neighbor-", _find_broken_neighbors, "the release is no longer held for another service"
     ),
     "after-rollback": incidents.manage(
-        (after_rollback.KEY, *after_rollback.EARLIER_KEYS),
-        after_rollback.find_harm,
-        "its requests no longer show the harm",
-        after_rollback.lasts,
-        _OUTAGE_SECONDS,
+        prefix=(after_rollback.KEY, *after_rollback.EARLIER_KEYS),
+        find=after_rollback.find_harm,
+        end="its requests no longer show the harm",
+        lasts=after_rollback.lasts,
+        calm_seconds=_OUTAGE_SECONDS,
     ),
     "ends of pages": end_notices.find_ends_of_pages,
 }

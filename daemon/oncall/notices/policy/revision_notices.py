@@ -136,10 +136,10 @@ def build_gate_notice(
     summary = summarize(
         record,
         canary,
-        key,
-        severity,
-        account,
-        closed_since,
+        key=key,
+        severity=severity,
+        account=account,
+        received_at=closed_since,
         state=RollbackState.AT_ZERO,
         facts=facts,
         views=("status", "timeline"),
@@ -171,7 +171,16 @@ def build_difference_notice(
         Fact("Release", versions.describe_revision(record.add_suffix(record.version), record.revision)),
         *([Fact("Intended changes", intended)] if intended else []),
     )
-    summary = summarize(record, canary, key, severity, account, check.at, state=RollbackState.IN_PROGRESS, facts=facts)
+    summary = summarize(
+        record,
+        canary,
+        key=key,
+        severity=severity,
+        account=account,
+        received_at=check.at,
+        state=RollbackState.IN_PROGRESS,
+        facts=facts,
+    )
     return build_warning(key, summary, style, check.at)
 
 
@@ -204,7 +213,9 @@ def build_missed_alert_notice(
     candidates = ", ".join(map(str, missed.candidates))
     facts = (Fact("Alert", missed.alertname), Fact("Reason", missed.reason), Fact("Candidates", candidates))
     account = alerts.describe_missed(missed, canary)
-    summary = summarize(record, canary, key, severity, account, missed.at, facts=facts, views=())
+    summary = summarize(
+        record, canary, key=key, severity=severity, account=account, received_at=missed.at, facts=facts, views=()
+    )
     build = build_page if missed_alerts.needs_page(missed) else build_warning
     return build(key, summary, style, missed.at)
 
@@ -258,10 +269,10 @@ def build_finish_notice(
     summary = summarize(
         record,
         canary,
-        finish_notice_key(record),
-        severity,
-        releases.describe_full_weight(record, version, has_passed=has_passed, is_skipped=is_skipped),
-        record.started_at or since,
+        key=finish_notice_key(record),
+        severity=severity,
+        account=releases.describe_full_weight(record, version, has_passed=has_passed, is_skipped=is_skipped),
+        received_at=record.started_at or since,
         state=RollbackState.ACTION_REQUIRED if is_skipped else RollbackState.COMPLETED,
         facts=(Fact("Version", version), Fact("Revision", record.revision), *_stage_facts(record, now)),
         views=("timeline",),
@@ -319,10 +330,10 @@ def build_promotion_notice(
     summary = summarize(
         record,
         canary,
-        promotion_notice_key(record),
-        severity,
-        account,
-        started_at,
+        key=promotion_notice_key(record),
+        severity=severity,
+        account=account,
+        received_at=started_at,
         state=RollbackState.COMPLETED,
         facts=tuple(_promotion_facts(record, new, old, duration)),
         views=("timeline",),
@@ -450,7 +461,9 @@ def summarize(
 
 def build_page(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice:
     """For every kind of channel."""
-    notice = build_warning(key, summary, style, at) or Notice(key, NoticeAction.OPEN, summary, at, summary.description)
+    notice = build_warning(key, summary, style, at) or Notice(
+        key, action=NoticeAction.OPEN, summary=summary, at=at, text=summary.description
+    )
     return dataclasses.replace(notice, is_page=True)
 
 
@@ -458,8 +471,15 @@ def build_closing(
     record: CanaryRevision, canary: Canary, key: str, severity: Severity, reason: str, at: datetime.datetime
 ) -> Notice:
     """Closes the incident that the page with this ``key`` has opened."""
-    summary = summarize(record, canary, key, severity, releases.describe_end(f"{canary.ref}: {reason}"), at)
-    return Notice(f"{key}-ended", NoticeAction.CLOSE, summary, at, summary.title)
+    summary = summarize(
+        record,
+        canary,
+        key=key,
+        severity=severity,
+        account=releases.describe_end(f"{canary.ref}: {reason}"),
+        received_at=at,
+    )
+    return Notice(key=f"{key}-ended", action=NoticeAction.CLOSE, summary=summary, at=at, text=summary.title)
 
 
 def build_warning(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice | None:
@@ -472,7 +492,7 @@ def build_notice(key: str, summary: NoticeSummary, style: ChannelStyle, at: date
     if style is ChannelStyle.INCIDENT:
         return None
     action = NoticeAction.POST if style is ChannelStyle.CHAT else NoticeAction.EVENT
-    return Notice(key, action, summary, at, summary.title)
+    return Notice(key, action, summary=summary, at=at, text=summary.title)
 
 
 # -- the last update of an approval request, which has no buttons
@@ -496,7 +516,7 @@ def find_ended_request(record: CanaryRevision, state: DeliveryState, now: dateti
 def build_end_notice(
     record: CanaryRevision, canary: Canary, gate: GateRecord, severity: Severity, now: datetime.datetime
 ) -> Notice | None:
-    notice = build_gate_notice(record, canary, gate, ChannelStyle.CHAT, severity, now)
+    notice = build_gate_notice(record, canary, gate=gate, style=ChannelStyle.CHAT, severity=severity, now=now)
     if notice is None:
         return None
     account = releases.describe_ended_request(record, gate)

@@ -25,7 +25,7 @@ def find_standstills(facts: due.ReleaseFacts) -> Iterator[due.DueNotice]:
         yield due.DueNotice(record, due.warn(facts, record, "invalid-spec", account), _FAULT_SECONDS)
         return
     workloads = facts.destinations(canary).workloads
-    standstill = find_standstill(canary, workloads, facts.revisions, facts.rollbacks, facts.now)
+    standstill = find_standstill(canary, workloads, records=facts.revisions, rollbacks=facts.rollbacks, now=facts.now)
     if standstill is None or standstill.obstacle is Obstacle.TEAM_GATE:
         return  # a manual approval is no fault, and Flagger announces it itself
     if standstill.obstacle is Obstacle.UNKNOWN and canary.is_under_analysis and facts.limit(canary).obstacles:

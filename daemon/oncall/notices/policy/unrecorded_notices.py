@@ -56,7 +56,7 @@ def build_notice(
         return None
     decision = evaluation.evaluate_active(snapshot)
     revision = versions.describe_revision(snapshot.version, request.revision)
-    account = unrecorded.describe(snapshot, canary, request, decision, problem)
+    account = unrecorded.describe(snapshot, canary, request=request, decision=decision, problem=problem)
     summary = NoticeSummary(
         dedup_key=f"pullback/{canary.ref.namespace}/{request.record_name}/{key}",
         namespace=canary.ref.namespace,
@@ -82,7 +82,7 @@ def build_notice(
         received_at=request.received_at,
         canary_kind=canary.object_kind,
     )
-    return Notice(key, _ACTIONS[style], summary, snapshot.now, summary.description, is_page=True)
+    return Notice(key, action=_ACTIONS[style], summary=summary, at=snapshot.now, text=summary.description, is_page=True)
 
 
 def is_replaced(request: RollbackRequest, record: Rollback | None, channel: str, *, is_escalated: bool) -> bool:
@@ -111,7 +111,7 @@ def build_end(notice: Notice, now: datetime.datetime, *, is_recorded: bool) -> N
         commands=(),
     )
     action = NoticeAction.CLOSE if notice.action is NoticeAction.OPEN else notice.action
-    return Notice(f"{notice.key}-ended", action, summary, now, account.body, is_page=False)
+    return Notice(key=f"{notice.key}-ended", action=action, summary=summary, at=now, text=account.body, is_page=False)
 
 
 def _list_commands(snapshot: CanarySnapshot, request: RollbackRequest, decision: Decision) -> tuple[str, ...]:

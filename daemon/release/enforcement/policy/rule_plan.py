@@ -70,9 +70,9 @@ def plan_rules(facts: RuleFacts) -> RulePlan:
         limited = owner_weights.limit_weights(
             route,
             facts.canary.backends,
-            owed,
-            0.0 if is_closed else highest,
-            facts.now,
+            stored=owed,
+            limit=0.0 if is_closed else highest,
+            now=facts.now,
             may_rise=may_rise,
             by_rule=limit.rules,
         )

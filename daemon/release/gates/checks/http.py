@@ -163,9 +163,12 @@ class HttpCheck:
         self._redactor = Redactor(dependencies.secret_patterns)
         self._token = None if options.bearer_token_file is None else Secret(options.bearer_token_file)
         self._expectation = Expectation(
-            status=options.status, contains=options.contains, matches=options.matches, json=options.json_,
+            status=options.status,
+            contains=options.contains,
+            matches=options.matches,
+            json=options.json_,
             latency=options.latency,
-        )  # fmt: skip
+        )
         self.timeout = options.timeout + TIMEOUT_MARGIN_SECONDS
         self.once = options.once
 
@@ -230,15 +233,24 @@ class HttpCheck:
             raise errors.Unavailable(f"{options.ca_file}: {error}") from error
         # No cookies: the cookie of one response must not influence the next request.
         async with aiohttp.ClientSession(
-            connector=self._session.connector, connector_owner=False, cookie_jar=aiohttp.DummyCookieJar(),
-            trust_env=self._uses_proxy(url, target), trace_configs=[_forbid_other_hosts()],
-        ) as session:  # fmt: skip
+            connector=self._session.connector,
+            connector_owner=False,
+            cookie_jar=aiohttp.DummyCookieJar(),
+            trust_env=self._uses_proxy(url, target),
+            trace_configs=[_forbid_other_hosts()],
+        ) as session:
             loop = asyncio.get_running_loop()
             started = loop.time()
             async with session.request(
-                options.method, url, headers=headers, data=data, ssl=trusted, timeout=aiohttp.ClientTimeout(total=None),
-                allow_redirects=options.redirects, max_redirects=_MAX_REDIRECTS,
-            ) as response:  # fmt: skip
+                options.method,
+                url,
+                headers=headers,
+                data=data,
+                ssl=trusted,
+                timeout=aiohttp.ClientTimeout(total=None),
+                allow_redirects=options.redirects,
+                max_redirects=_MAX_REDIRECTS,
+            ) as response:
                 body, is_truncated = await http_responses.read_body(response, MAX_BODY_BYTES)
                 return Response(response.status, body, not is_truncated, loop.time() - started)
 

@@ -274,9 +274,15 @@ class JobCheck:
         options = self._options
         try:
             body = await asyncio.to_thread(
-                build_job, template, name, self._name, target, read_variables(target),
-                timeout=options.timeout, ttl=options.keep,
-            )  # fmt: skip
+                build_job,
+                template,
+                name=name,
+                check=self._name,
+                target=target,
+                variables=read_variables(target),
+                timeout=options.timeout,
+                ttl=options.keep,
+            )
         except ValueError as error:
             raise errors.Rejected(f"{self._template_place(namespace)}: {error}") from error
         try:

@@ -157,7 +157,9 @@ def chart_query(name: str, configured: Mapping[str, Any], target: CheckTarget) -
         return None
     options = Options.model_validate({key: configured[key] for key in _CHARTED_OPTIONS if key in configured})
     stable = None if options.stable is None else fill_query(options.stable, target)
-    return CriterionQuery(name, fill_query(configured["query"], target), stable, options.min, options.max)
+    return CriterionQuery(
+        name, canary=fill_query(configured["query"], target), stable=stable, min=options.min, max=options.max
+    )
 
 
 class PromqlCheck:

@@ -249,12 +249,16 @@ class RepositoryAccess:
         """Raises AccessDeniedError if the registry asks for credentials that do not exist."""
         url = self._api.joinpath(*path.split("/"))
         what = f"registry {self._reference.registry}"
-        answer = await self._send(method, url, what, {"Accept": _ACCEPT, **self.headers}, max_bytes)
+        answer = await self._send(
+            method, url, what=what, headers={"Accept": _ACCEPT, **self.headers}, max_bytes=max_bytes
+        )
         # The credentials are for the registry, not for a host to which it redirects.
         if answer.status != 401 or answer.url.origin() != url.origin():
             return answer
         await self.authenticate(answer.headers.get("WWW-Authenticate", ""))
-        return await self._send(method, url, what, {"Accept": _ACCEPT, **self.headers}, max_bytes)
+        return await self._send(
+            method, url, what=what, headers={"Accept": _ACCEPT, **self.headers}, max_bytes=max_bytes
+        )
 
     async def _send(
         self, method: str, url: yarl.URL, what: str, headers: Mapping[str, str], max_bytes: int
@@ -297,7 +301,7 @@ class RepositoryAccess:
             url = yarl.URL(parameters.get("realm", "")).update_query(query)
         except ValueError as error:
             raise errors.Rejected(f"{what}: the realm is not a URL") from error
-        answer = await self._send("GET", url, what, headers, _MAX_TOKEN_BYTES)
+        answer = await self._send(method="GET", url=url, what=what, headers=headers, max_bytes=_MAX_TOKEN_BYTES)
         if answer.status in {401, 403}:
             why = "the credentials were not accepted" if login else "it requires credentials, and none are configured"
             raise AccessDeniedError(f"{what}: HTTP {answer.status}: {why}")

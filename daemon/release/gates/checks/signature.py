@@ -248,10 +248,14 @@ async def _run_program(arguments: list[str], home: str) -> tuple[int, bytes, byt
     """The exit code, and the ends of its output and its errors. A cancellation kills the program and its children."""
     environment = {name: os.environ[name] for name in _ENVIRONMENT if name in os.environ}
     process = await asyncio.create_subprocess_exec(
-        *arguments, cwd=home, env={**environment, "HOME": home, "DOCKER_CONFIG": home},
-        stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.PIPE,
+        *arguments,
+        cwd=home,
+        env={**environment, "HOME": home, "DOCKER_CONFIG": home},
+        stdin=asyncio.subprocess.DEVNULL,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.PIPE,
         start_new_session=True,
-    )  # fmt: skip
+    )
     try:
         verified, output = await asyncio.gather(
             _read_end(process.stdout, _MAX_LIST_BYTES), _read_end(process.stderr, _MAX_OUTPUT_BYTES)

@@ -201,8 +201,10 @@ class GitHubClient:
         base = yarl.URL(self._options.api_url.rstrip("/") + f"/repos/{self._options.repo}/commits/{commit}/check-runs")
         token = "" if self._token is None else self._token.read()
         headers = {
-            "Accept": "application/vnd.github+json", "X-GitHub-Api-Version": _API_VERSION, "User-Agent": "pullback",
-        }  # fmt: skip
+            "Accept": "application/vnd.github+json",
+            "X-GitHub-Api-Version": _API_VERSION,
+            "User-Agent": "pullback",
+        }
         headers |= {"Authorization": f"Bearer {token}"} if token else {}
         answer = await self._get(base.with_query(query), headers)
         if answer.status != 200:

@@ -188,19 +188,21 @@ def _check_rollback(snapshot: GateSnapshot) -> GateAnswer | None:
         return None
     canary = snapshot.canary
     return closed_gate(
-        Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE,
+        Verdict.ROLL_BACK,
+        Reason.ROLLBACK_ACTIVE,
         f"Rollback {snapshot.rollback} of revision {canary.revision} is active; "
         f"to end it: {pullback_command('release', canary.ref)}",
-    )  # fmt: skip
+    )
 
 
 def _check_skipped_analysis(snapshot: GateSnapshot) -> GateAnswer | None:
     if not snapshot.skips_other_version:
         return None
     return closed_gate(
-        Verdict.IGNORE, Reason.REVERT_IN_PROGRESS,
+        Verdict.IGNORE,
+        Reason.REVERT_IN_PROGRESS,
         "a revert has not ended, and Flagger would promote this version without an analysis",
-    )  # fmt: skip
+    )
 
 
 def _check_fresh(snapshot: GateSnapshot) -> GateAnswer | None:
@@ -220,9 +222,10 @@ def _check_profile(snapshot: GateSnapshot) -> GateAnswer | None:
     if snapshot.profile is not None:
         return None
     return closed_gate(
-        Verdict.IGNORE, Reason.UNKNOWN_PROFILE,
+        Verdict.IGNORE,
+        Reason.UNKNOWN_PROFILE,
         f"annotation pullback.dev/profile names {snapshot.canary.profile!r}, which is not in gates.profiles",
-    )  # fmt: skip
+    )
 
 
 def _check_limit(snapshot: GateSnapshot) -> GateAnswer | None:
@@ -258,10 +261,11 @@ def _check_step_weight(snapshot: GateSnapshot) -> GateAnswer | None:
         return None
     steps = ", ".join(f"{step:g}" for step in canary.weight_steps)
     return closed_gate(
-        Verdict.IGNORE, Reason.WEIGHT_IS_NO_STEP,
+        Verdict.IGNORE,
+        Reason.WEIGHT_IS_NO_STEP,
         f"{weight:g}% is not in stepWeights ({steps}), and Flagger would continue with 100%; set the weight to 0 to "
         "continue with the first step",
-    )  # fmt: skip
+    )
 
 
 def _check_approval_webhook(snapshot: GateSnapshot) -> GateAnswer | None:
@@ -282,9 +286,10 @@ def _check_approval_webhook(snapshot: GateSnapshot) -> GateAnswer | None:
     if stages.next_step_weight(canary.weight_steps, snapshot.weight) < FULL_PERCENT:
         return None
     return closed_gate(
-        Verdict.IGNORE, Reason.APPROVAL_MISSING,
+        Verdict.IGNORE,
+        Reason.APPROVAL_MISSING,
         "an approval is required, but the Canary has no confirm-promotion webhook to Pullback",
-    )  # fmt: skip
+    )
 
 
 def _check_soak(snapshot: GateSnapshot) -> GateAnswer | None:
@@ -301,16 +306,19 @@ def _check_soak(snapshot: GateSnapshot) -> GateAnswer | None:
         return None  # without a controller, the record starts with the first requests
     if snapshot.record is None:
         return closed_as_unknown(_describe_missing_record(snapshot.canary))
-    soak = stages.find_served_soak(snapshot.canary, profile, snapshot.record, snapshot.weight, snapshot.now)
+    soak = stages.find_served_soak(
+        snapshot.canary, profile, record=snapshot.record, weight=snapshot.weight, now=snapshot.now
+    )
     if soak is None:
         return closed_as_unknown(f"the weight {snapshot.weight:g}% is not recorded yet")
     if soak.left <= _soak_tolerance(snapshot.canary, soak.stage.soak) or is_skipped:
         return None
     return closed_gate(
-        Verdict.IGNORE, Reason.SOAKING,
+        Verdict.IGNORE,
+        Reason.SOAKING,
         f"{snapshot.weight:g}% for {describe_duration(soak.lasted)} of {describe_duration(soak.stage.soak)}, "
         f"{describe_duration(soak.left)} left{_describe_ignored_advance(snapshot.canary)}",
-    )  # fmt: skip
+    )
 
 
 def _soak_tolerance(canary: Canary, soak: float) -> float:
@@ -354,7 +362,11 @@ def _check_approvals(snapshot: GateSnapshot) -> GateAnswer:
     if snapshot.profile is None or snapshot.profile.promotion.approvals == 0:
         return open_gate(Reason.OPEN, _describe_passed(snapshot, "no approval is required"))
     decision = approvals.evaluate_approval(
-        snapshot.canary, snapshot.record, snapshot.profile.promotion, snapshot.now, snapshot.clock_tolerance
+        snapshot.canary,
+        snapshot.record,
+        policy=snapshot.profile.promotion,
+        now=snapshot.now,
+        tolerance=snapshot.clock_tolerance,
     )
     if decision.reason is Reason.APPROVED:
         return open_gate(decision.reason, decision.detail)
@@ -395,9 +407,10 @@ def _relevant_results(snapshot: GateSnapshot) -> tuple[CheckStatus, ...]:
     if not snapshot.unreached:
         return snapshot.results
     return tuple(
-        one for one in snapshot.results
+        one
+        for one in snapshot.results
         if one.result is None or not one.result.no_data or one.result.state is not CheckState.UNDECIDED
-    )  # fmt: skip
+    )
 
 
 def _blocking_load(snapshot: GateSnapshot) -> tuple[CheckStatus, ...]:

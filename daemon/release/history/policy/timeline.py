@@ -116,22 +116,22 @@ def merge_pending(first: PendingEntries, second: PendingEntries) -> PendingEntri
     checks = {(check.gate, check.name): check for check in (*first.checks, *second.checks)}
     digests = {digest.image: digest for digest in (*first.digests, *second.digests)}
     return PendingEntries(
-        tuple(entries.values())[-_MAX_PENDING:],
-        tuple(gates.values())[-_MAX_PENDING:],
-        tuple(checks.values()),
-        tuple(digests.values()),
-        missed_alerts.merge(first.missed_alerts, second.missed_alerts),
+        entries=tuple(entries.values())[-_MAX_PENDING:],
+        gates=tuple(gates.values())[-_MAX_PENDING:],
+        checks=tuple(checks.values()),
+        digests=tuple(digests.values()),
+        missed_alerts=missed_alerts.merge(first.missed_alerts, second.missed_alerts),
     )
 
 
 def pending_since(pending: PendingEntries, time: datetime.datetime) -> PendingEntries:
     """The entries of this time or later."""
     return PendingEntries(
-        tuple(one for one in pending.entries if _last_time(one) >= time),
-        tuple(one for one in pending.gates if one.at >= time),
-        tuple(one for one in pending.checks if one.at >= time),
-        pending.digests,
-        tuple(one for one in pending.missed_alerts if one.at >= time),
+        entries=tuple(one for one in pending.entries if _last_time(one) >= time),
+        gates=tuple(one for one in pending.gates if one.at >= time),
+        checks=tuple(one for one in pending.checks if one.at >= time),
+        digests=pending.digests,
+        missed_alerts=tuple(one for one in pending.missed_alerts if one.at >= time),
     )
 
 
@@ -204,22 +204,24 @@ def _mark(entry: TimelineEntry) -> Iterator[Marker]:
             name, fires, _ = entry.text.partition(" fires: ")
             tone = Tone.BAD if fires and _IGNORED not in entry.text else Tone.QUIET
             label = name if fires else f"{entry.text.partition(' is resolved: ')[0]} resolved"
-            yield Marker(entry.at, Lane.ALERTS, tone, label, entry.text)
+            yield Marker(entry.at, lane=Lane.ALERTS, tone=tone, label=label, text=entry.text)
         case EntryKind.ROLLBACK if first == "raised":
-            yield Marker(entry.at, Lane.ROLLBACKS, Tone.BAD, "Weight raised and set to 0% again", entry.text)
+            yield Marker(
+                entry.at, lane=Lane.ROLLBACKS, tone=Tone.BAD, label="Weight raised and set to 0% again", text=entry.text
+            )
         case EntryKind.ROLLBACK if rest in _ROLLBACKS:
             tone, label = _ROLLBACKS[RollbackPhase(rest)]
-            yield Marker(entry.at, Lane.ROLLBACKS, tone, label, entry.text)
+            yield Marker(entry.at, lane=Lane.ROLLBACKS, tone=tone, label=label, text=entry.text)
         case EntryKind.CHECK if found := _HOLDS.get(entry.key):
             for at in filter(None, (entry.at, entry.last_at)):
                 yield Marker(at, Lane.VERDICT, *found, entry.text)
         case EntryKind.ACTION:
             label = _PEOPLE.get(entry.key) or _PEOPLE.get(first) or entry.text
-            yield Marker(entry.at, Lane.PEOPLE, Tone.PERSON, label, entry.text)
+            yield Marker(entry.at, lane=Lane.PEOPLE, tone=Tone.PERSON, label=label, text=entry.text)
         case EntryKind.HOOK if first in _GATES and rest.startswith(("200 ", "403 ")):
             code, _, reason = rest.partition(" ")
             is_open = code == "200"
             why = "" if is_open else f": {reason.replace('-', ' ')}"
             label = f"{'Yes' if is_open else 'No'} to {_GATES[WebhookType(first)]}{why}"
             tone = Tone.BAD if reason == Reason.CHECK_FAILED else Tone.QUIET
-            yield Marker(entry.at, Lane.GATES, tone, label, entry.text)
+            yield Marker(entry.at, lane=Lane.GATES, tone=tone, label=label, text=entry.text)

@@ -21,7 +21,13 @@ _UNDO_REACH = slice(1, 3)
 """The mark of an undo removes two entries from the stack. A return to a deeper one would leave an undone version."""
 _MAX_KEYS = 50
 _SUFFIX_DIGITS = 6
-_NOTHING = RecordedVersion("", "", "", Version((), ""), datetime.datetime.min.replace(tzinfo=datetime.UTC))
+_NOTHING = RecordedVersion(
+    release="",
+    template_hash="",
+    content_hash="",
+    version=Version((), ""),
+    recorded_at=datetime.datetime.min.replace(tzinfo=datetime.UTC),
+)
 """In place of an entry that the log lacks. It matches no version, and has no ConfigMaps."""
 
 
@@ -239,9 +245,9 @@ class HistoryUpdate:
         return RecordedVersion(
             release,
             workload.template_hash,
-            workload.content_hash,
-            version,
-            self.observed.now,
+            content_hash=workload.content_hash,
+            version=version,
+            recorded_at=self.observed.now,
             changes=tuple(filter(None, found)),
             suffix=self._choose_suffix(version),
             is_undo=self._is_undo(version, is_named_undo=is_named_undo),
@@ -276,7 +282,11 @@ class HistoryUpdate:
         before = _find_renamed(name, stable_digests, workload) if is_renamed else stable_digests[name]
         if before == digest or UNKNOWN in {before, digest}:
             return None
-        just_before = None if is_renamed else attribution.find_before(name, workload, self.history, observed, before)
+        just_before = (
+            None
+            if is_renamed
+            else attribution.find_before(name, workload, history=self.history, observed=observed, stable_digest=before)
+        )
         if just_before is not None:
             self._note_other_change(name, before, just_before)
             before = just_before.digest
@@ -288,7 +298,9 @@ class HistoryUpdate:
         write = observed.config_maps[name].find_write(keys)
         written_at = write.at if write is not None else observed.now
         is_shared = observed.is_shared(name) and not is_renamed
-        return ConfigChange(name, before, digest, written_at, tuple(keys[:_MAX_KEYS]), is_shared)
+        return ConfigChange(
+            name, before, after=digest, written_at=written_at, keys=tuple(keys[:_MAX_KEYS]), is_shared=is_shared
+        )
 
     def _is_undo(self, version: Version, *, is_named_undo: bool) -> bool:
         """``is_named_undo``: the controller's names show an undo. They decide where the content is unknown."""

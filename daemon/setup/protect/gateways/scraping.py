@@ -39,7 +39,13 @@ def describe_version(versions: Sequence[frozenset[Service]], routes: Sequence[Ro
                     ports.add(text(entry.native.get("port") or at(entry.native, "service", "port", "name")))
                 if entry.backend.key in services:
                     clusters.add(f"{name}/rule/{rule.index}/backend/{index}")
-    return Version(min(services)[0], {name for _, name in services}, is_stable, ports - {""}, clusters)
+    return Version(
+        namespace=min(services)[0],
+        services={name for _, name in services},
+        is_stable=is_stable,
+        ports=ports - {""},
+        clusters=clusters,
+    )
 
 
 def describe_series(gateway: Gateway, canary: Version, stable: Version, routes: Sequence[Route]) -> GatewaySeries:

@@ -58,8 +58,8 @@ class GatewaySearch:
     def for_namespace(self, namespace: str) -> GatewaySearch:
         """A search for another canary. They share the list of all pods, and the reviews."""
         other = copy.copy(self)
-        other._namespace = namespace
-        other.problems = []  # noqa: SLF001
+        other._namespace = namespace  # noqa: SLF001
+        other.problems = []
         return other
 
     async def find(self, routes: Sequence[Route], by_hand: Sequence[GatewaySettings]) -> list[Gateway]:

@@ -58,9 +58,23 @@ class HttpProxies:
 
 def _rules(spec: Mapping[str, Any], namespace: str) -> Iterator[Rule]:
     for index, body in enumerate(map(mapping, sequence(spec.get("routes")))):
-        yield _rule("routes", index, f"routes[{index}]", f"/spec/routes/{index}", body, namespace)
+        yield _rule(
+            section="routes",
+            index=index,
+            path=f"routes[{index}]",
+            pointer=f"/spec/routes/{index}",
+            body=body,
+            namespace=namespace,
+        )
     if isinstance(spec.get("tcpproxy"), Mapping):
-        yield _rule("tcpproxy", 0, "tcpproxy", "/spec/tcpproxy", spec["tcpproxy"], namespace)
+        yield _rule(
+            section="tcpproxy",
+            index=0,
+            path="tcpproxy",
+            pointer="/spec/tcpproxy",
+            body=spec["tcpproxy"],
+            namespace=namespace,
+        )
 
 
 def _rule(section: str, index: int, path: str, pointer: str, body: Mapping[str, Any], namespace: str) -> Rule:
@@ -73,7 +87,17 @@ def _rule(section: str, index: int, path: str, pointer: str, body: Mapping[str, 
         backend = Backend(namespace, name) if name else None
         if _is_mirror(section, entry):
             fraction = weight / 100 if type(weight) is int and 0 < weight < 100 else 1.0
-            mirrors.append(Mirror(backend, fraction, f"{path}.services[{place}]", at, entry, "services", place))
+            mirrors.append(
+                Mirror(
+                    backend,
+                    fraction,
+                    path=f"{path}.services[{place}]",
+                    pointer=at,
+                    native=entry,
+                    field="services",
+                    index=place,
+                )
+            )
         else:
             backends.append(WeightedBackend(backend, weight, at, select_fields(entry, _REFERENCE)))
     conditions = body.get("conditions")
@@ -81,11 +105,11 @@ def _rule(section: str, index: int, path: str, pointer: str, body: Mapping[str, 
     return Rule(
         section,
         index,
-        path,
-        pointer,
-        tuple(backends),
-        tuple(mirrors),
-        _WEIGHTS,
+        path=path,
+        pointer=pointer,
+        backends=tuple(backends),
+        mirrors=tuple(mirrors),
+        weight_semantics=_WEIGHTS,
         match=conditions,
         is_for_all=is_for_all,
     )

@@ -96,9 +96,10 @@ def read_reference_grant(document: Mapping[str, Any]) -> ReferenceGrant:
     metadata = mapping(document.get("metadata"))
     spec = mapping(document.get("spec"))
     targets = [
-        one for one in map(mapping, sequence(spec.get("to")))
+        one
+        for one in map(mapping, sequence(spec.get("to")))
         if text(one.get("kind")) == "Service" and one.get("group") in _CORE_GROUPS
-    ]  # fmt: skip
+    ]
     names = frozenset(text(one.get("name")) for one in targets)
     sources = frozenset(
         (text(one.get("group")), text(one.get("kind")), text(one.get("namespace")))
@@ -131,7 +132,7 @@ def _rule(index: int, body: Mapping[str, Any], namespace: str) -> Rule:
         backends=tuple(
             _entry(entry, f"{pointer}/backendRefs/{position}", namespace) for position, entry in enumerate(entries)
         ),
-        mirrors=tuple(_mirrors(body, entries, path, pointer, namespace)),
+        mirrors=tuple(_mirrors(body, entries, path=path, pointer=pointer, namespace=namespace)),
         pins_sessions=body.get("sessionPersistence") is not None,
         weight_semantics=_WEIGHTS,
         is_for_all=has_match_for_all(body.get("matches"), ("queryParams",)),
@@ -157,22 +158,29 @@ def _backend(native: Mapping[str, Any], namespace: str) -> Backend | None:
     return Backend(owner or namespace, name)
 
 
-def _mirrors(
-    body: Mapping[str, Any], entries: Any, path: str, pointer: str, namespace: str
-) -> Iterator[Mirror]:  # fmt: skip
+def _mirrors(body: Mapping[str, Any], entries: Any, path: str, pointer: str, namespace: str) -> Iterator[Mirror]:
     """Mirrors of the rule and of its backends. A backend's mirror counts whatever the weight of the backend, because
     the next change of weights can activate it."""
-    yield from _filter_mirrors(body, "filters", f"{path}.filters", f"{pointer}/filters", None, namespace)
+    yield from _filter_mirrors(
+        holder=body,
+        field="filters",
+        path=f"{path}.filters",
+        pointer=f"{pointer}/filters",
+        source=None,
+        namespace=namespace,
+    )
     for index, entry in enumerate(entries):
         if isinstance(entry, Mapping):
             field = f"backendRefs[{index}].filters"
             filters = f"{pointer}/backendRefs/{index}/filters"
-            yield from _filter_mirrors(entry, field, f"{path}.{field}", filters, index, namespace)
+            yield from _filter_mirrors(
+                holder=entry, field=field, path=f"{path}.{field}", pointer=filters, source=index, namespace=namespace
+            )
 
 
 def _filter_mirrors(
     holder: Mapping[str, Any], field: str, path: str, pointer: str, source: int | None, namespace: str
-) -> Iterator[Mirror]:  # fmt: skip
+) -> Iterator[Mirror]:
     for index, value in enumerate(limit_entries(sequence(holder.get("filters")))):
         mirror = mapping(value).get("requestMirror")
         if not isinstance(mirror, Mapping) or value.get("type") not in ("RequestMirror", None):
@@ -181,7 +189,14 @@ def _filter_mirrors(
         if isinstance(target, Mapping):
             backend = _backend(_reference(target), namespace)
             yield Mirror(
-                backend, _fraction(mirror), f"{path}[{index}]", f"{pointer}/{index}", value, field, index, source
+                backend,
+                fraction=_fraction(mirror),
+                path=f"{path}[{index}]",
+                pointer=f"{pointer}/{index}",
+                native=value,
+                field=field,
+                index=index,
+                source=source,
             )
 
 
@@ -224,7 +239,16 @@ class _Patcher(BackendPatcher):
     def _restore_mirror(self, rule: Rule, original: OriginalValue) -> None:
         """Restores mirrors only. A stored value could be forged, and other filters change the requests of all
         backends."""
-        if not any(_filter_mirrors({"filters": [original.value]}, "", "", "", None, self._route.ref.namespace)):
+        if not any(
+            _filter_mirrors(
+                holder={"filters": [original.value]},
+                field="",
+                path="",
+                pointer="",
+                source=None,
+                namespace=self._route.ref.namespace,
+            )
+        ):
             return
         holder = self._route.spec[_SECTION][rule.index]
         pointer = rule.pointer

@@ -92,7 +92,7 @@ def read_subsets(document: Mapping[str, Any], cluster_domain: str) -> ServiceSub
 def _rules(spec: Mapping[str, Any], namespace: str, cluster_domain: str) -> Iterator[Rule]:
     for section in _SECTIONS:
         for index, body in list_mappings(spec, section):
-            yield _rule(section, index, body, namespace, cluster_domain)
+            yield _rule(section, index, body=body, namespace=namespace, cluster_domain=cluster_domain)
 
 
 def _rule(section: str, index: int, body: Mapping[str, Any], namespace: str, cluster_domain: str) -> Rule:
@@ -110,7 +110,9 @@ def _rule(section: str, index: int, body: Mapping[str, Any], namespace: str, clu
             _entry(entry, f"{pointer}/route/{position}", namespace, cluster_domain)
             for position, entry in enumerate(entries)
         ),
-        mirrors=tuple(_mirrors(body, path, pointer, namespace, cluster_domain)) if section == "http" else (),
+        mirrors=tuple(_mirrors(body, path, pointer=pointer, namespace=namespace, cluster_domain=cluster_domain))
+        if section == "http"
+        else (),
         weight_semantics=_WEIGHTS,
         is_for_all=has_match_for_all(body.get("match"), _USER_MATCHES),
     )
@@ -134,13 +136,18 @@ def _backend(destination: Mapping[str, Any], namespace: str, cluster_domain: str
     return Backend(*service, subset or "")
 
 
-def _mirrors(
-    body: Mapping[str, Any], path: str, pointer: str, namespace: str, cluster_domain: str
-) -> Iterator[Mirror]:  # fmt: skip
+def _mirrors(body: Mapping[str, Any], path: str, pointer: str, namespace: str, cluster_domain: str) -> Iterator[Mirror]:
     single = body.get("mirror")
     if isinstance(single, Mapping):
         backend = _backend(single, namespace, cluster_domain)
-        yield Mirror(backend, _fraction(_percentage(body)), f"{path}.mirror", f"{pointer}/mirror", single, "mirror")
+        yield Mirror(
+            backend,
+            fraction=_fraction(_percentage(body)),
+            path=f"{path}.mirror",
+            pointer=f"{pointer}/mirror",
+            native=single,
+            field="mirror",
+        )
     for index, value in enumerate(limit_entries(sequence(body.get("mirrors")))):
         destination = mapping(mapping(value).get("destination"))
         if destination:

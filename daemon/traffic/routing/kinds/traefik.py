@@ -71,7 +71,14 @@ def _service_rules(spec: Mapping[str, Any], namespace: str) -> Iterator[Rule]:
     for section in ("weighted", "highestRandomWeight"):
         if isinstance(spec.get(section), Mapping):
             pointer = f"/spec/{section}"
-            yield Rule(section, 0, section, pointer, _entries(spec[section], pointer, namespace), is_for_all=True)
+            yield Rule(
+                section,
+                index=0,
+                path=section,
+                pointer=pointer,
+                backends=_entries(spec[section], pointer, namespace),
+                is_for_all=True,
+            )
     if isinstance(spec.get("mirroring"), Mapping):
         rule = _single("mirroring", spec["mirroring"], namespace)
         yield dataclasses.replace(rule, mirrors=tuple(_mirrors(spec["mirroring"], namespace)))
@@ -88,7 +95,15 @@ def _ingress_rules(spec: Mapping[str, Any], namespace: str) -> Iterator[Rule]:
         path = f"routes[{index}]"
         match = body.get("match")
         yield Rule(
-            "routes", index, path, pointer, entries, (), semantics, match=match, is_for_all=_is_for_all(text(match))
+            section="routes",
+            index=index,
+            path=path,
+            pointer=pointer,
+            backends=entries,
+            mirrors=(),
+            weight_semantics=semantics,
+            match=match,
+            is_for_all=_is_for_all(text(match)),
         )
 
 
@@ -112,7 +127,13 @@ def _is_true(expression: str) -> bool:
 def _single(path: str, entry: Mapping[str, Any], namespace: str) -> Rule:
     pointer = "/spec/" + path.replace(".", "/")
     return Rule(
-        path, 0, path, pointer, (_entry(entry, pointer, namespace),), weight_semantics=_ONLY_BACKEND, is_for_all=True
+        section=path,
+        index=0,
+        path=path,
+        pointer=pointer,
+        backends=(_entry(entry, pointer, namespace),),
+        weight_semantics=_ONLY_BACKEND,
+        is_for_all=True,
     )
 
 
@@ -138,7 +159,15 @@ def _mirrors(mirroring: Mapping[str, Any], namespace: str) -> Iterator[Mirror]:
         fraction = percent / 100 if type(percent) is int and 0 <= percent <= 100 else 1.0
         path = f"mirroring.mirrors[{index}]"
         pointer = f"/spec/mirroring/mirrors/{index}"
-        yield Mirror(_backend(entry, namespace), fraction, path, pointer, entry, "mirrors", index)
+        yield Mirror(
+            backend=_backend(entry, namespace),
+            fraction=fraction,
+            path=path,
+            pointer=pointer,
+            native=entry,
+            field="mirrors",
+            index=index,
+        )
 
 
 class _Patcher(BackendPatcher):

@@ -19,4 +19,4 @@ class Finding(NamedTuple):
 
 def tell(why: str, *advice: Advice, affects_users: bool = False) -> Account:
     """An account that only the status shows, so it needs no title."""
-    return Account("", "", why, advice, affects_users)
+    return Account(title="", users="", why=why, advice=advice, affects_users=affects_users)

@@ -66,9 +66,10 @@ class NginxIngresses:
         canaries = list(_canary_annotations(annotations))
         # Items of a list from the API server have no apiVersion.
         common = read_metadata(
-            INGRESSES.kind, {"apiVersion": INGRESSES.api_version, **document},
+            INGRESSES.kind,
+            {"apiVersion": INGRESSES.api_version, **document},
             managed_field="f:metadata/f:annotations" if canaries else "f:spec",
-        )  # fmt: skip
+        )
         # Pullback never removes a weight, so an absent one is the owner's way to write 0.
         common["applied_fields"] |= {_pointer(canary.key(WEIGHT)) for canary in canaries if not canary.text(WEIGHT)}
         namespace = common["ref"].namespace
@@ -191,7 +192,7 @@ def _canary_rules(canaries: list[CanaryAnnotations], paths: Iterable[IngressPath
 
 def _canary_rule(
     canary: CanaryAnnotations, name: str, backends: tuple[WeightedBackend, ...], closed_by: ClosedBy
-) -> Rule:  # fmt: skip
+) -> Rule:
     return Rule(
         section=canary.prefix,
         index=0,
@@ -207,7 +208,7 @@ def _canary_rule(
 
 def _ordinary_rules(
     paths: Iterable[IngressPath], annotations: Mapping[str, str], namespace: str, cluster_domain: str
-) -> Iterator[Rule]:  # fmt: skip
+) -> Iterator[Rule]:
     yield from map(IngressPath.to_rule, paths)
     for key, value in sorted(annotations.items()):
         if not key.endswith(f"/{MIRROR}"):
@@ -216,7 +217,7 @@ def _ordinary_rules(
         service = resolve_host(url[1].lower(), namespace, cluster_domain) if url is not None else None
         backend = None if service is None else Backend(*service)
         path = key.removeprefix(f"{DEFAULT_PREFIX}/")
-        mirror = Mirror(backend, 1.0, path, _pointer(key), value, key)
+        mirror = Mirror(backend, fraction=1.0, path=path, pointer=_pointer(key), native=value, field=key)
         yield Rule(section=key, index=0, path=path, pointer=_pointer(key), mirrors=(mirror,))
 
 
@@ -302,7 +303,9 @@ class _Patcher:
         self._builder.test(pointer, before)
         self._builder.write("remove" if after is None else "add", pointer, after)
         original, written = ({} if value is None else {key: value} for value in (before, after))
-        self._builder.keep_original(Rule(key, 0, "", ""), _ANNOTATION, 0, original, written)
+        self._builder.keep_original(
+            rule=Rule(key, 0, "", ""), field=_ANNOTATION, index=0, value=original, replaced_with=written
+        )
 
     def _is_new(self, pointer: str) -> bool:
         """Whether the path is not written yet. Several Services of one canary Ingress share its annotations."""
