@@ -18,9 +18,9 @@ from daemon.monitoring.request_metrics.description import is_rollout
 from daemon.oncall.status.policy.template_changes import describe_changes
 from daemon.util import errors, redaction
 
-_Templates = Sequence[Mapping[str, Any]]
+type _Templates = Sequence[Mapping[str, Any]]
 """The pod templates of the last good version and of the new one. Fewer if one is unknown."""
-_Specs = tuple[tuple[tuple[str, ...], str], ...]
+type _Specs = tuple[tuple[tuple[str, ...], str], ...]
 """``Version.spec`` of a replaced version and of its successor."""
 
 

@@ -203,7 +203,7 @@ class AlertCorrelator:
         )
 
     def _find_ambiguous(self, alert: Alert, ref: CanaryRef) -> MissedAlert | None:
-        stored = (missed for revision in self._cache.revisions(ref) for missed in revision.missed_alerts)
+        stored = (*revision.missed_alerts for revision in self._cache.revisions(ref))
         return next((one for one in stored if one.key == alert.key and one.reason == Reason.AMBIGUOUS), None)
 
     def _is_last_candidate(self, ref: CanaryRef, missed: MissedAlert) -> bool:
@@ -252,7 +252,7 @@ class AlertCorrelator:
 
     def list_unresolved(self, alert: Alert) -> list[MissedAlert]:
         """The entries that still report this alert as firing."""
-        stored = (missed for record in self._cache.with_missed_alerts() for missed in record.missed_alerts)
+        stored = (*record.missed_alerts for record in self._cache.with_missed_alerts())
         return [missed for missed in stored if missed.key == alert.key and not missed.is_resolved]
 
     def is_about_application(self, alert: AlertRecord) -> bool:
@@ -297,7 +297,7 @@ class AlertCorrelator:
 
     def _find_by_route_host(self, host: str) -> set[CanaryRef]:
         services = self._routes.services_of_host(host, self._canaries_by_service.keys(), self._cache.grants)
-        return {ref for service in services for ref in self._canaries_by_service.get(service, ())}
+        return {*self._canaries_by_service.get(service, ()) for service in services}
 
     def _find_route_services(self, namespace: str, name: str) -> set[Service]:
         routes = filter(None, (self._routes.get(RouteRef(kind, namespace, name)) for kind in ROUTE_KINDS))
@@ -318,7 +318,7 @@ class AlertCorrelator:
 
     def _find_ingress_backend(self, name: str) -> Service | None:
         services = traefik_ingresses.list_possible_services(name)
-        refs = {ref for service in services for ref in self._index.find_by_service(service)}
+        refs = {*self._index.find_by_service(service) for service in services}
         canaries = filter(None, map(self._cache.canary, refs))
         found = {traefik_ingresses.name_backends(self._cache.ingresses(canary)).get(name) for canary in canaries}
         found.discard(None)

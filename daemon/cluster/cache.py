@@ -139,10 +139,10 @@ class ClusterCache(abc.ABC):
         return self._workloads.keys() | self._routes.specs.keys()
 
     def all_services(self) -> Iterator[ServiceSpec]:
-        return (spec for by_name in self._routes.specs.values() for spec in by_name.values())
+        return (*by_name.values() for by_name in self._routes.specs.values())
 
     def all_workloads(self) -> Iterator[Workload]:
-        return (one for by_name in self._workloads.values() for one in by_name.values())
+        return (*by_name.values() for by_name in self._workloads.values())
 
     def version(self, canary: Canary) -> str:
         """The version of the canary's workload, as people call it. Its record has the name if the workload is gone."""
@@ -266,7 +266,7 @@ class ClusterCache(abc.ABC):
 
         The rules of a finished release count only when the next revision runs. Until then, the canary can be removed.
         """
-        records = (one for ref in sorted(self._closed_rules.get(route, ())) for one in self.revisions(ref))
+        records = (*self.revisions(ref) for ref in sorted(self._closed_rules.get(route, ())))
         records = (record for record in records if record.finish is None)
         closed = (original for one in records for original in one.closed_rules if original.route == route)
         return [*self._records.original_values(route), *closed]
@@ -301,7 +301,7 @@ class ClusterCache(abc.ABC):
     def list_kept_rules(self, canary: Canary) -> set[str]:
         """See ``CanaryRevision.kept_rules``."""
         current = (record for record in self.revisions(canary.ref) if record.revision == canary.revision)
-        return {rule for record in current for rule in record.kept_rules}
+        return {*record.kept_rules for record in current}
 
     def configuration_records(self, ref: CanaryRef) -> tuple[CanaryRevision, ...]:
         return tuple(self._configurations.get(ref, {}).values())
@@ -318,4 +318,4 @@ class ClusterCache(abc.ABC):
         return tuple(self._with_missed_alerts.values())
 
     def all_revisions(self) -> Iterator[CanaryRevision]:
-        return (one for records in tuple(self._revisions.values()) for one in tuple(records.values()))
+        return (*tuple(records.values()) for records in tuple(self._revisions.values()))

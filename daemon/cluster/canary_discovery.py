@@ -153,7 +153,7 @@ class CanaryDiscovery:
 
     def controller_changed(self, canary: CanaryRef, services: Iterable[Service]) -> None:
         """A controller's canary takes or frees its name and its Services."""
-        self._claims_changed(ref for service in services for ref in self._by_service.get(service, ()))
+        self._claims_changed(*self._by_service.get(service, ()) for service in services)
         self._request_rebuild({*self._by_name.get(canary, ()), *self._routes_of.get(canary, ())})
 
     def record_changed(self, canary: CanaryRef) -> None:
@@ -324,7 +324,7 @@ class CanaryDiscovery:
         expected = discovery.expected_backends(route, protected)
         if expected is None:
             return None
-        keys = (key for backend in expected.stable for key in self._by_service.get(backend.key, ()))
+        keys = (*self._by_service.get(backend.key, ()) for backend in expected.stable)
         return expected if all(self._claims[key].is_stand_in for key in keys if key.route != route.ref) else None
 
     def _find_specs(self, services: Iterable[Service]) -> list[ServiceSpec]:
@@ -424,7 +424,7 @@ class CanaryDiscovery:
     def _find_labels(self, backends: Iterable[Backend]) -> Mapping[str, str]:
         wanted = frozenset(backends)
         services = sorted({one.key for one in wanted})
-        rules = [rule for service in services for rule in self._rules_of.get(service, {}).values()]
+        rules = [*self._rules_of.get(service, {}).values() for service in services]
         return discovery.subset_labels(wanted, rules)
 
     def _update_workload(self, ref: ClaimKey) -> None:
@@ -521,7 +521,7 @@ class CanaryDiscovery:
             self._outdated -= group
             self._put_canary(group)
             # A name that this canary takes or frees can change the canary of another object with the same name.
-            pending += {other for ref in group for other in self._by_name[ref.name]} - done
+            pending += {*self._by_name[ref.name] for ref in group} - done
             yield None
 
     def _put_canary(self, group: set[ClaimKey]) -> None:
@@ -607,7 +607,7 @@ class CanaryDiscovery:
         rivals = [one for one in others if not one.is_stand_in and stable & {it.key for it in one.backends.stable}]
         usual = self._list_first_names(primary)
         if primary.route.splits_by_alternative and not primary.scope.service:
-            mains = discovery.list_main_names(main for one in stable for main in self._store.main_ingresses(one))
+            mains = discovery.list_main_names(*self._store.main_ingresses(one) for one in stable)
             usual = mains or sorted(base_name(name) for _, name in stable)
         stable_workload = self._find_workload(backends, primary.named[1], stable=True)
         return UnnamedCanary(

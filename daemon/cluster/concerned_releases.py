@@ -18,7 +18,7 @@ _OBJECT_KINDS = frozenset({Kind.CANARY, Kind.WORKLOAD, Kind.POD, Kind.SERVICE, K
 _UNWATCHED_WORKLOADS = frozenset({"daemonset", "statefulset"})
 """Labels that name a workload which the cache does not have. It can run only a canary whose pods are unknown."""
 
-_Selector = Mapping[str, str]
+type _Selector = Mapping[str, str]
 
 
 def find(cache: ClusterCache, index: CanaryIndex, match: CorrelationResult) -> tuple[CanaryRef, ...]:
@@ -29,7 +29,7 @@ def find(cache: ClusterCache, index: CanaryIndex, match: CorrelationResult) -> t
     found = index.active(namespace)
     if not found and (index.reader.is_infrastructure(namespace) or not cache.workloads(namespace)):
         found = active
-    named = [one for name in match.names if found for one in _list_named_pods(cache, index, name)]
+    named = [*_list_named_pods(cache, index, name) for name in match.names if found]
     if named or match.named_canaries:
         found = [ref for ref in found if ref in match.named_canaries or _can_have(cache, ref, named)]
     return tuple(heapq.nsmallest(missed_alerts.MAX_CANDIDATES, found))

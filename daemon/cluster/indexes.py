@@ -40,7 +40,7 @@ _MAX_CHECKED_BACKENDS = 50
 _MAX_LINKED_SERVICES = 5_000
 """Of a route object that is too large, from all its versions."""
 
-RouteGroups = dict[tuple[str, str], dict[str, Route]]
+type RouteGroups = dict[tuple[str, str], dict[str, Route]]
 """Route objects by kind and namespace, then by name. All objects of a group have the same consent."""
 
 
@@ -97,7 +97,7 @@ class RecordIndex:
         return any(not record.is_finished for record in self._records.get(ref, {}).values())
 
     def all(self) -> Iterator[Rollback]:
-        return (record for records in tuple(self._records.values()) for record in tuple(records.values()))
+        return (*tuple(records.values()) for records in tuple(self._records.values()))
 
     def original_values(self, route: RouteRef) -> list[OriginalValue]:
         """What rollbacks have replaced in a route object and not restored yet."""
@@ -226,7 +226,7 @@ class RouteIndex:
         served = next((name for name in (host, *wildcards) if name in self._by_host), host)
         for by_name in self._by_host.get(served, {}).values():
             route = next(iter(by_name.values()))
-            delegates = filter(None, map(self.get, {ref for one in by_name.values() for ref in one.delegates}))
+            delegates = filter(None, map(self.get, {*one.delegates for one in by_name.values()}))
             services = wanted & set[Service]().union(*(one.services for one in (*by_name.values(), *delegates)))
             yield from (one for one in services if not ownership.refuse_declaration(route, one, grants))
 

@@ -67,7 +67,7 @@ class ReleaseIndex:
         return self._find(namespace, _By.REVISION, [revision])
 
     def _find(self, namespace: str, by: _By, values: Iterable[Hashable]) -> list[CanaryRevision]:
-        names = {name for value in values for name in self._names.get((namespace, by, value), ())}
+        names = {*self._names.get((namespace, by, value), ()) for value in values}
         records = (self._records[namespace][name] for name in names)
         return sorted(records, key=lambda record: (record.began_at, record.created_at, record.name))
 

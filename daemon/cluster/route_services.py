@@ -56,7 +56,7 @@ class RouteServices:
         listed = shared_routes.list_candidates(route, earlier, filter(None, lasts))
         candidates = [part for part in dict.fromkeys(listed) if self._is_allowed(route, part)]
         if len({part.applications for part in candidates}) > 1:
-            self._inputs[route.ref] = {key for part in candidates for key in self._list_inputs(part)}
+            self._inputs[route.ref] = {*self._list_inputs(part) for part in candidates}
         for key in self._inputs.get(route.ref, ()):
             self._by_input[key].add(route.ref)
         parts = shared_routes.merge(candidates, self._identify)
@@ -95,9 +95,7 @@ class RouteServices:
         releases = self._releases.of_services(namespace, (backend.key for backend in stable))
         workload = self._find.canary(own.backends)
         revisions = {record.revision for record in releases} | ({workload.template_hash} if workload else set())
-        rollbacks = (
-            record for revision in revisions for record in self._store.records_of_revision(namespace, revision)
-        )
+        rollbacks = (*self._store.records_of_revision(namespace, revision) for revision in revisions)
         return shared_routes.has_changed_others(route, own, parts, releases=releases, rollbacks=rollbacks)
 
     def _find_specs(self, services: Iterable[Service]) -> list[ServiceSpec]:

@@ -199,6 +199,7 @@ class Store(ClusterCache):
         for deleted in self._deleted.values():
             deleted.add((type(known), known.uid))
 
+    @override
     def put_canary(self, canary: Canary) -> None:
         known = self._canaries.get(canary.ref)
         if known is not None and known.uid == canary.uid:
@@ -327,6 +328,7 @@ class Store(ClusterCache):
         if ref in self._canaries:
             self._canaries[ref] = self._add_history(self._canaries[ref])
 
+    @override
     def drop_canary(self, ref: CanaryRef) -> None:
         known = self._canaries.pop(ref, None)
         if known is not None:
@@ -412,7 +414,7 @@ class Store(ClusterCache):
 
     def _follow_weights(self, route: Route) -> bool:
         """Skips the rediscovery. An object that leads to several canaries needs its time slices."""
-        refs = {ref for service in route.services for ref in self._canaries_by_service.get(service, ())}
+        refs = {*self._canaries_by_service.get(service, ()) for service in route.services}
         if len(refs) != 1 or not self.discovery.follow_weights(route, *refs):
             return False
         self.notify(*refs)

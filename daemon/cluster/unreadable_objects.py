@@ -7,6 +7,7 @@ stays active, and no new decision uses the unreadable version.
 import dataclasses
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping
+from typing import override
 
 _MAX_LARGE_OBJECTS_BYTES = 48 * 1024 * 1024
 """Memory for the large objects of one namespace. Ten objects of the maximum size need it."""
@@ -23,6 +24,7 @@ class UnreadableObject:
     problem: str
     versions: int = 1
 
+    @override
     def __str__(self) -> str:
         return f"{self.kind} {self.namespace}/{self.name}: {self.problem}"
 

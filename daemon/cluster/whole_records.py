@@ -8,7 +8,7 @@ from daemon.model import protocols
 from daemon.model.revision import CanaryRevision
 from daemon.util import errors
 
-ReadWhole = Callable[[Iterable[CanaryRevision]], Awaitable[list[CanaryRevision]]]
+type ReadWhole = Callable[[Iterable[CanaryRevision]], Awaitable[list[CanaryRevision]]]
 
 _PARALLEL_READS = 4
 """For all requests together, so that people who browse the history leave the API server to the rollbacks."""

@@ -3,7 +3,7 @@
 import contextlib
 import dataclasses
 import datetime
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
 from daemon.kubernetes.client import KubernetesClient
@@ -15,12 +15,12 @@ from daemon.model.rollout_steps import Enforcement
 from daemon.model.route import ServiceSubsets
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import mapping
 
-Json = Mapping[str, Any]
-SubsetLookup = Callable[[str, str], ServiceSubsets | None]
+type SubsetLookup = Callable[[str, str], ServiceSubsets | None]
 """Finds the subsets of a DestinationRule by namespace and name."""
-History = tuple[tuple[PodTemplate, ...], tuple[PodTemplate, ...]]
+type History = tuple[tuple[PodTemplate, ...], tuple[PodTemplate, ...]]
 """The pod templates of the workload that a revert writes, and those that are known to have been stable."""
 
 

@@ -72,9 +72,9 @@ class InformerTiming:
     """A longer duration for kinds without objects. A cluster uses few of the kinds that Pullback watches."""
 
 
-EventHandler = Callable[[Event, ReceivedObject], None]
+type EventHandler = Callable[[Event, ReceivedObject], None]
 """Called in order for each object and each change. It must not block or raise."""
-HealthReporter = Callable[[Resource, str | None, str], None]
+type HealthReporter = Callable[[Resource, str | None, str], None]
 """Receives the resource, the namespace and one line for the log when the health of an informer changes."""
 
 

@@ -1,36 +1,32 @@
 """Reads from the metadata of an object which clients have written its fields."""
 
-from collections.abc import Mapping
-from typing import Any
-
 from daemon.model.field_owner import MANAGERS
 from daemon.model.rollback_status import FollowUpKind
 from daemon.traffic.routing.kind import LAST_APPLIED
 from daemon.util.parsing import json_reader
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence, text
 
-_Json = Mapping[str, Any]
 
-
-def list_entries(document: _Json) -> list[_Json]:
+def list_entries(document: Json) -> list[Json]:
     return list(map(mapping, sequence(at(document, "metadata", "managedFields"))))
 
 
-def owns(entry: _Json, *path: str) -> bool:
+def owns(entry: Json, *path: str) -> bool:
     return at(entry, "fieldsV1", *(f"f:{name}" for name in path)) is not None
 
 
-def list_owning_entries(document: _Json, *path: str) -> list[_Json]:
+def list_owning_entries(document: Json, *path: str) -> list[Json]:
     """The entries that have this field, or a field below it."""
     return [entry for entry in list_entries(document) if owns(entry, *path)]
 
 
-def list_owners(document: _Json, *path: str) -> set[str]:
+def list_owners(document: Json, *path: str) -> set[str]:
     """The managers of this field, or of a field below it."""
     return {text(entry.get("manager")) for entry in list_owning_entries(document, *path)}
 
 
-def add_entry(entries: list[_Json], added: _Json) -> list[_Json]:
+def add_entry(entries: list[Json], added: Json) -> list[Json]:
     """The API server drops the entry of a manager that has lost its last field, so ``added`` can be new."""
     for index, entry in enumerate(entries):
         if all(entry.get(name) == added.get(name) for name in ("manager", "operation", "subresource")):
@@ -39,12 +35,12 @@ def add_entry(entries: list[_Json], added: _Json) -> list[_Json]:
     return [*entries, added]
 
 
-def unite(first: _Json, second: _Json) -> _Json:
+def unite(first: Json, second: Json) -> Json:
     """The fields of two values of ``fieldsV1``."""
     return {name: unite(mapping(first.get(name)), mapping(second.get(name))) for name in {**first, **second}}
 
 
-def find_gitops_tool(document: _Json) -> str:
+def find_gitops_tool(document: Json) -> str:
     """``Argo CD`` or ``Flux`` if it has written the spec. Otherwise empty."""
     kinds = {MANAGERS[manager] for manager in list_owners(document, "spec") & MANAGERS.keys()}
     if not kinds:
@@ -52,7 +48,7 @@ def find_gitops_tool(document: _Json) -> str:
     return "Argo CD" if FollowUpKind.APPLICATION in kinds else "Flux"
 
 
-def read_last_applied(document: _Json) -> _Json:
+def read_last_applied(document: Json) -> Json:
     """The manifest of the last client-side apply. Empty if there was none."""
     try:
         return mapping(json_reader.loads(text(at(document, "metadata", "annotations", LAST_APPLIED)) or "{}"))

@@ -6,7 +6,7 @@ import contextlib
 import functools
 import socket
 from collections.abc import AsyncIterator, Mapping
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, override
 
 import aiohttp
 import yarl
@@ -84,7 +84,7 @@ def is_running(pod: Mapping[str, Any]) -> bool:
 def _find_port(pod: Mapping[str, Any], target: int | str) -> int:
     if isinstance(target, int):
         return target
-    ports = (one for container in read_list(pod["spec"], "containers") for one in read_list(container, "ports"))
+    ports = (*read_list(container, "ports") for container in read_list(pod["spec"], "containers"))
     return next((one["containerPort"] for one in ports if one.get("name") == target), 0)
 
 
@@ -160,6 +160,7 @@ class _Resolver(AbstractResolver):
         self._servers: dict[PodPort, asyncio.Server] = {}
         self._connections: set[asyncio.Task[None]] = set()
 
+    @override
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
     ) -> list[ResolveResult]:
@@ -169,6 +170,7 @@ class _Resolver(AbstractResolver):
         local = (self._servers.get(pods[0]) or await self._listen(pods[0])).sockets[0].getsockname()[1]
         return [ResolveResult(hostname=host, host=_LOOPBACK, port=local, family=socket.AF_INET, proto=0, flags=0)]
 
+    @override
     async def close(self) -> None:
         for server in self._servers.values():
             server.close()

@@ -10,9 +10,8 @@ from typing import Any
 from daemon.model import loans
 from daemon.model.loans import Loan, Mark
 from daemon.util.parsing import formats, json_reader
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, text
-
-type _Json = Mapping[str, Any]
 
 _SUSPENSION = "pullback.dev/suspension"
 _SKIPPED = "pullback.dev/analysis-skipped"
@@ -40,7 +39,7 @@ def list_keys(loan: Loan) -> tuple[str, ...]:
     return _KEYS.get(loan, ())
 
 
-def read_mark(document: _Json, loan: Loan, list_other_owners: Callable[[], Sized]) -> Mark | None:
+def read_mark(document: Json, loan: Loan, list_other_owners: Callable[[], Sized]) -> Mark | None:
     present = at(document, *loan.path)
     if loan is loans.PAUSE:
         # Pullback gave up the field, and nobody else leaves a pause without a manager.
@@ -82,7 +81,7 @@ def _read_originals(loan: Loan, stored: str) -> list[Any]:
     return []
 
 
-def plan_removal(document: _Json, loan: Loan) -> dict[str, str | None]:
+def plan_removal(document: Json, loan: Loan) -> dict[str, str | None]:
     """The annotations that leave no earlier mark of this loan."""
     removal: dict[str, str | None] = {}
     for key, stored in _find_stored(document, loan).items():
@@ -97,7 +96,7 @@ def plan_removal(document: _Json, loan: Loan) -> dict[str, str | None]:
     return removal
 
 
-def _find_stored(document: _Json, loan: Loan) -> dict[str, str]:
+def _find_stored(document: Json, loan: Loan) -> dict[str, str]:
     annotations = mapping(at(document, "metadata", "annotations"))
     return {key: text(annotations[key]) for key in list_keys(loan) if key in annotations}
 

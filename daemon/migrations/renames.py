@@ -9,11 +9,11 @@ from typing import Any
 class Renames:
     """The renames at one place of a document. If the place is a list, they apply to each entry."""
 
-    keys: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    keys: Mapping[str, str] = frozendict()
     """New names of fields, by their old names."""
-    values: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    values: Mapping[str, str] = frozendict()
     """New values, by the old ones."""
-    below: Mapping[str, Renames] = dataclasses.field(default_factory=dict)
+    below: Mapping[str, Renames] = frozendict()
     """The renames within fields, by their new names."""
 
     def upgrade(self, document: Any) -> Any:

@@ -1,7 +1,7 @@
 """What a person on call reads: where, whether users are affected now, why, and what to do."""
 
 import dataclasses
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 
 class Advice(NamedTuple):
@@ -15,6 +15,7 @@ class Advice(NamedTuple):
         """The text as it stands before its command."""
         return f"{self.text.removesuffix('.')}:" if self.command else self.text
 
+    @override
     def __str__(self) -> str:
         return f"{self.lead_in} `{self.command}`" if self.command else self.text
 

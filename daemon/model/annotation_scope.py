@@ -58,7 +58,7 @@ class AnnotationScope:
     others: tuple[str, ...] = ()
     """The other services of the object."""
     is_heir: bool = False
-    stored: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False, repr=False)
+    stored: Mapping[str, str] = dataclasses.field(default=frozendict(), compare=False, repr=False)
     """All annotations of a shared object."""
 
     def follow(self, stored: Mapping[str, str]) -> AnnotationScope:

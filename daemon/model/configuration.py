@@ -6,6 +6,7 @@ share theirs. So a ``CanaryRevision`` in the phase ``Configuration`` stores them
 
 import datetime
 from collections.abc import Iterator, Sequence
+from typing import override
 
 import msgspec
 
@@ -32,6 +33,7 @@ class ConfigChange(_Stored, frozen=True):
     is_shared: bool = False
     """The stable pods read this very object, and not a copy or one with another name."""
 
+    @override
     def __str__(self) -> str:
         if self.after == ABSENT:
             return f"ConfigMap {self.name} (deleted)"
@@ -143,7 +145,7 @@ class ConfigHistory(_Stored, frozen=True):
     @property
     def digests(self) -> set[str]:
         """Of all content that needs a copy."""
-        named = {digest for recorded in self.versions for digest in recorded.version.config_maps.values()}
+        named = {*recorded.version.config_maps.values() for recorded in self.versions}
         return named.union(change.before for change in self.left_changes) - {UNKNOWN, ABSENT}
 
     def find(self, release: str) -> RecordedVersion | None:

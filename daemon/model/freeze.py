@@ -9,6 +9,7 @@ One ``Freeze`` object stores it. People write its requests and passages, and the
 import dataclasses
 import datetime
 from collections.abc import Mapping
+from typing import override
 
 import msgspec
 
@@ -26,6 +27,7 @@ class Request(msgspec.Struct, frozen=True, order=True):
     by: str = ""
     reason: str = ""
 
+    @override
     def __str__(self) -> str:
         reason = f": {self.reason}" if self.reason else ""
         return truncate_line(f"frozen by {self.by or 'a person'}{reason}", _MAX_TEXT_LENGTH)
@@ -104,6 +106,7 @@ class CanaryFreeze:
     def allows_no_users(self) -> bool:
         return self.holds and self.share is not None and not self.share.has_users
 
+    @override
     def __str__(self) -> str:
         return describe(self.requests)
 

@@ -4,6 +4,7 @@ import dataclasses
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from typing import override
 
 from daemon.model.field_owner import FieldOwner
 from daemon.model.route import PatchOperation, RouteRef
@@ -26,6 +27,7 @@ class Commit:
     change: str
     advice: str
 
+    @override
     def __str__(self) -> str:
         return to_single_line(f"{self.owner.describe(self.change)}; {self.advice}")
 

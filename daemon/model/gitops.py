@@ -3,7 +3,7 @@
 import dataclasses
 import datetime
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, override
 
 from daemon.model.rollback_status import FollowUpKind
 from daemon.model.route import RouteRef
@@ -29,6 +29,7 @@ class GitOpsOwner:
         """``<namespace>/<name>``, the name of its follow-up. Empty if unknown."""
         return f"{self.namespace}/{self.name}" if self.name else ""
 
+    @override
     def __str__(self) -> str:
         return f"{self.kind} {self.path}" if self.name else f"an unnamed {self.kind}"
 
@@ -100,6 +101,7 @@ class HelmWeightValue:
     release: str
     weight_value: str
 
+    @override
     def __str__(self) -> str:
         return f"{self.namespace}/{self.release}"
 

@@ -60,6 +60,7 @@ class Loan:
         """Whether the field still has the value that Pullback has written."""
         return bool(present == mark.value != mark.original)
 
+    @override
     def __str__(self) -> str:
         return ".".join(self.path)
 

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 MAX_PROBES = 5
 FAILED_PROBES = "probes"
@@ -18,6 +18,7 @@ class Probe(NamedTuple):
     port: str
     target: str
 
+    @override
     def __str__(self) -> str:
         return self.port + self.target
 

@@ -9,7 +9,7 @@ import datetime
 import enum
 import functools
 import json
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, override
 
 from daemon.model.blind_spots import WITHOUT_ROLLBACK, BlindSpot
 from daemon.model.canary import Canary
@@ -150,6 +150,7 @@ class ProtectionState:
         caveats = self.exceptions + ([f"can miss {missed}"] if missed else [])
         return f"{self.state} by {' and '.join(self.signals)}" + (f", but {', and '.join(caveats)}" if caveats else "")
 
+    @override
     def __str__(self) -> str:
         return f"{self.headline}: {self.detail}" + (f"; {self.fix}" if self.fix else "")
 

@@ -6,6 +6,7 @@ Each route kind defines its resources itself.
 import dataclasses
 import datetime
 import math
+from typing import override
 
 FIELD_MANAGER = "pullback"
 """The daemon's name in ``managedFields``. It distinguishes its own writes from those of others."""
@@ -28,6 +29,7 @@ class Resource:
     def api_version(self) -> str:
         return f"{self.group}/{self.version}" if self.group else self.version
 
+    @override
     def __str__(self) -> str:
         return f"{self.plural}.{self.group}/{self.version}"
 

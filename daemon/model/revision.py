@@ -253,7 +253,7 @@ class CanaryRevision:
 
     It is the same as ``revision`` if the release changes only ConfigMaps or Secrets."""
     canary_kind: ObjectKind = FLAGGER_CANARY
-    route_annotations: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    route_annotations: Mapping[str, str] = frozendict()
     """Only without a controller: the annotations that describe the canary. They count when its route object no longer
     names the canary, because one deployment has removed the canary and made its version the stable one."""
     weights: tuple[WeightRecord, ...] = ()
@@ -388,7 +388,7 @@ class NewRevision:
     first_config_hash: str = ""
 
 
-Changes = Mapping[str, Any]
+type Changes = Mapping[str, Any]
 """Fields of ``CanaryRevision`` and their new values."""
 
 

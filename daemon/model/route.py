@@ -5,7 +5,7 @@ import datetime
 import enum
 import functools
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from typing import Any, override
 
 from daemon.model.resources import FIELD_MANAGER
 from daemon.model.weights import WeightSemantics
@@ -22,6 +22,7 @@ class RouteRef:
     namespace: str
     name: str
 
+    @override
     def __str__(self) -> str:
         return f"{self.kind} {self.namespace}/{self.name}"
 
@@ -50,6 +51,7 @@ class Backend:
     def key(self) -> Service:
         return self.namespace, self.service
 
+    @override
     def __str__(self) -> str:
         """``podinfo-canary`` or ``podinfo/canary``"""
         return f"{self.service}/{self.subset}" if self.subset else self.service
@@ -65,7 +67,7 @@ class WeightedBackend:
     """The value of the weight field in the object, also an invalid one. ``None`` if the object states no weight."""
     pointer: str = ""
     """The JSON Pointer of the entry."""
-    native: Mapping[str, Any] = dataclasses.field(default_factory=dict)
+    native: Mapping[str, Any] = frozendict()
     """The fields that identify the backend, in the spelling of the object."""
     writable: bool = True
     """False if the entry follows from another object, for example from the main Ingress."""
@@ -183,16 +185,16 @@ class Route:
     writers: tuple[str, ...] = ()
     has_own_fields: bool = False
     """The daemon owns fields of the object, so a server-side apply that changes them has a conflict."""
-    appliers: Mapping[str, Mapping[str, Any]] = dataclasses.field(default_factory=dict, compare=False)
+    appliers: Mapping[str, Mapping[str, Any]] = dataclasses.field(default=frozendict(), compare=False)
     """The fields of each manager that applies on the server side, as ``managedFields`` has them."""
     before_own_write: Route | None = dataclasses.field(default=None, compare=False, repr=False)
     """With ``has_own_fields``: the last version without them, if this process has seen one. The cache adds it."""
     uid: str = ""
     created: str = dataclasses.field(default="", kw_only=True)
     """``creationTimestamp``. Its text sorts by time."""
-    labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    annotations: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    status: Mapping[str, Any] = dataclasses.field(default_factory=dict)
+    labels: Mapping[str, str] = frozendict()
+    annotations: Mapping[str, str] = frozendict()
+    status: Mapping[str, Any] = frozendict()
     controller_owner: str = ""
     deleting: bool = False
     services: frozenset[Service] = frozenset()
@@ -244,7 +246,7 @@ class Route:
 
         One object can lead to thousands of canaries. So what is done for one canary must not read all rules.
         """
-        return sorted({index for service in services for index in self._rules_by_service.get(service, ())})
+        return sorted({*self._rules_by_service.get(service, ()) for service in services})
 
     def count_backends(self, services: Iterable[Service]) -> int:
         """The backends and mirrors in ``find_rules``: the time to plan a change is proportional to their number."""
@@ -474,7 +476,7 @@ def percent(routes: Iterable[RouteStatus]) -> float:
 
     Opt-in rules and mirrors count only if no rule shares requests by weight.
     """
-    paths = [path for route in routes for path in route.paths]
+    paths = [*route.paths for route in routes]
     weighted = [path.fraction for path in paths if path.weighted]
     return round(100 * max(weighted or [path.fraction for path in paths], default=0.0), 4)
 

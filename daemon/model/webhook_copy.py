@@ -17,7 +17,7 @@ from daemon.util.parsing.urls import split_url
 
 ANNOTATION = "pullback.dev/webhooks"
 
-Webhook = Mapping[str, Any]
+type Webhook = Mapping[str, Any]
 
 _NEEDED = ("rollback", "confirm-traffic-increase", "confirm-promotion")
 """Rollbacks and holds need these. A manifest that has them decides by itself about the other types."""

@@ -30,8 +30,8 @@ class Access:
     username: str = ""
     password_file: pathlib.Path | None = None
     ca_file: pathlib.Path | None = None
-    headers: Mapping[str, str] = dataclasses.field(default_factory=dict)
-    cluster_labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    headers: Mapping[str, str] = frozendict()
+    cluster_labels: Mapping[str, str] = frozendict()
     """They select the series of this cluster in a store for several."""
 
     def read_headers(self, service: str) -> dict[str, str]:

@@ -33,12 +33,12 @@ async def _read_pod_starts(reverts: RevertClient, canary: Canary, facts: RevertF
 
 async def add_to_facts(reverts: RevertClient, canary: Canary, facts: RevertFacts) -> RevertFacts:
     holders = filter(None, (facts.state.workload, facts.canary_workload, *reversed(facts.history)))
-    names = [name for holder in holders for name in holder.config_sources.config_maps]
+    names = [*holder.config_sources.config_maps for holder in holders]
     config_maps, copies = await asyncio.gather(reverts.read_config_maps(canary, names), reverts.read_copies(canary))
     pod_starts = await _read_pod_starts(reverts, canary, facts)
     known = log.catch_up(facts, canary.configuration, config_maps, copies)
 
-    wanted = [pair for recorded in known.history.versions for pair in recorded.version.config_maps.items()]
+    wanted = [*recorded.version.config_maps.items() for recorded in known.history.versions]
     wanted += [(change.name, change.before) for change in known.history.left_changes]
     differing = {
         name: config_maps[name]

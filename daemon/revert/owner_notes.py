@@ -8,7 +8,7 @@ from daemon.model.field_owner import FieldOwner, Undo
 from daemon.model.revision import EntryKind, TimelineEntry
 from daemon.util import system
 
-_FindOwner = Callable[[Canary], Awaitable[FieldOwner | None]]
+type _FindOwner = Callable[[Canary], Awaitable[FieldOwner | None]]
 
 
 class OwnerNotes:

@@ -38,7 +38,7 @@ _STEP_SECONDS = 2.0
 _POLL_SECONDS = 0.5
 """Between two steps of the command."""
 
-_Hold = Callable[[Canary], contextlib.AbstractAsyncContextManager[object]]
+type _Hold = Callable[[Canary], contextlib.AbstractAsyncContextManager[object]]
 """Surrounds the write of the pod template. It can suspend a GitOps object that would undo the write, and yield a
 text about that."""
 

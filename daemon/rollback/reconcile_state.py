@@ -20,7 +20,7 @@ _LATE_PAUSE_WINDOW = datetime.timedelta(seconds=60)
 _MAX_RESOLVED = 256
 _MAX_WEBHOOKS = 32
 
-AlertKey = tuple[str, datetime.datetime]
+type AlertKey = tuple[str, datetime.datetime]
 """Fingerprint and start of an alert."""
 
 

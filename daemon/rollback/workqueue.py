@@ -14,7 +14,7 @@ from daemon.rollback.pending_alerts import PendingAlert
 from daemon.util import errors
 from daemon.util.concurrency import backoff
 
-Reconcile = Callable[[CanaryRef, Sequence[PendingAlert]], Awaitable[float | None]]
+type Reconcile = Callable[[CanaryRef, Sequence[PendingAlert]], Awaitable[float | None]]
 """Runs one pass. Returns the seconds until the next one. ``None`` if none is needed."""
 
 _ERROR_RETRY_SECONDS = 0.5

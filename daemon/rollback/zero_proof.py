@@ -38,7 +38,7 @@ _COUNTED_PART = 0.25
 _ONLY_ROUTES = "only the routes were read: no metrics show that the requests have stopped"
 _UNREAD_AFTER_REQUESTS = "the canary's pods still got requests when they could last be read"
 
-_CountRequests = Callable[[Canary, float], Awaitable[float | None]]
+type _CountRequests = Callable[[Canary, float], Awaitable[float | None]]
 """The requests that the canary's pods get in the next seconds. ``None`` if their counters cannot be read."""
 
 
@@ -195,9 +195,7 @@ class ZeroProver:
     def _find_routes(self, canary: Canary, state: ReconcileState) -> list[Route]:
         """Includes the routes without a path to the canary, because the rollback has replaced their backend."""
         name = state.record_name
-        originals = [
-            original for one in self._store.records(canary.ref) if one.name == name for original in one.originals
-        ]
+        originals = [*one.originals for one in self._store.records(canary.ref) if one.name == name]
         found = (*self._store.routes(canary), *self._store.replaced_routes(originals))
         return sorted({route.ref: route for route in found}.values(), key=lambda route: route.ref)
 

@@ -15,8 +15,9 @@ from datetime import UTC, datetime, timedelta
 from types import TracebackType
 from typing import Any, Self
 
-from daemon.sandbox.flagger.api_client import ApiClient, ApiError, Json, deployment_path, object_path
+from daemon.sandbox.flagger.api_client import ApiClient, ApiError, deployment_path, object_path
 from daemon.sandbox.flagger.canary import revision_hash
+from daemon.util.parsing.json_types import MutableJson
 
 log = logging.getLogger(__name__)
 
@@ -132,7 +133,7 @@ class FakeKubelet:
                 log.warning("cannot list Deployments: %s", error)
             await asyncio.sleep(max(self._startup / 3, _MIN_PAUSE_SECONDS))
 
-    def _has_started(self, body: Json) -> bool:
+    def _has_started(self, body: MutableJson) -> bool:
         """Return whether the start time has passed since the last change of the spec."""
         uid = str(body["metadata"]["uid"])
         generation = int(body["metadata"].get("generation", 0))
@@ -143,8 +144,8 @@ class FakeKubelet:
             return False
         return now - since >= self._startup
 
-    async def _deployments(self) -> list[Json]:
-        found: list[Json] = []
+    async def _deployments(self) -> list[MutableJson]:
+        found: list[MutableJson] = []
         for namespace in self._namespaces:
             found += (await self._api.get(deployment_path(namespace))).get("items") or ()
         return found
@@ -152,7 +153,7 @@ class FakeKubelet:
     async def _template(self, namespace: str, name: str) -> str:
         return revision_hash((await self._api.get(deployment_path(namespace, name)))["spec"]["template"])
 
-    async def _publish(self, body: Json) -> None:
+    async def _publish(self, body: MutableJson) -> None:
         metadata = body["metadata"]
         if self._history is not None:
             await self._history.record(body)
@@ -167,7 +168,7 @@ class FakeKubelet:
             if not error.is_not_found:
                 raise
 
-    def _status(self, body: Json) -> Json:
+    def _status(self, body: MutableJson) -> MutableJson:
         uid = str(body["metadata"]["uid"])
         replicas = int(body["spec"].get("replicas", 1))
         template = revision_hash(body["spec"]["template"])
@@ -196,11 +197,13 @@ class FakeKubelet:
             "conditions": conditions,
         }
 
-    def _broken(self, body: Json, template: str, replicas: int) -> int:
+    def _broken(self, body: MutableJson, template: str, replicas: int) -> int:
         fault = self._faults.get((body["metadata"]["namespace"], body["metadata"]["name"]))
         return 0 if fault is None else fault.broken(template, replicas)
 
-    def _conditions(self, body: Json, ready: int, replicas: int, since: datetime, *, complete: bool) -> list[Json]:
+    def _conditions(
+        self, body: MutableJson, ready: int, replicas: int, since: datetime, *, complete: bool
+    ) -> list[MutableJson]:
         conditions = (body.get("status") or {}).get("conditions") or ()
         before = {condition["type"]: condition for condition in conditions}
         deadline = int(body["spec"].get("progressDeadlineSeconds", DEFAULT_PROGRESS_DEADLINE_SECONDS))
@@ -219,7 +222,7 @@ class FakeKubelet:
             self._condition(before.get("Available"), "Available", *available),
         ]
 
-    def _condition(self, before: Mapping[str, Any] | None, kind: str, status: str, reason: str) -> Json:
+    def _condition(self, before: Mapping[str, Any] | None, kind: str, status: str, reason: str) -> MutableJson:
         """Return a condition. Its times change only if its status or reason changes."""
         if before is not None and (before["status"], before["reason"]) == (status, reason):
             return dict(before)
@@ -272,7 +275,7 @@ class RevisionHistory:
     def __init__(self, api: ApiClient) -> None:
         self._api = api
 
-    async def record(self, body: Json) -> None:
+    async def record(self, body: MutableJson) -> None:
         metadata = body["metadata"]
         template = body["spec"]["template"]
         namespace = metadata["namespace"]
@@ -303,7 +306,7 @@ class RevisionHistory:
                     raise
 
 
-def _replica_set(body: Json, number: int) -> Json:
+def _replica_set(body: MutableJson, number: int) -> MutableJson:
     metadata = body["metadata"]
     template = copy.deepcopy(body["spec"]["template"])
     digest = revision_hash(template)
@@ -332,15 +335,15 @@ def _replica_set(body: Json, number: int) -> Json:
     }
 
 
-def _is_owned(replica_set: Json, uid: str) -> bool:
+def _is_owned(replica_set: MutableJson, uid: str) -> bool:
     return any(owner.get("uid") == uid for owner in replica_set["metadata"].get("ownerReferences") or ())
 
 
-def _number(replica_set: Json) -> int:
+def _number(replica_set: MutableJson) -> int:
     return int((replica_set["metadata"].get("annotations") or {}).get(REVISION, 0))
 
 
-def _template(replica_set: Json) -> Json:
+def _template(replica_set: MutableJson) -> MutableJson:
     template = replica_set["spec"]["template"]
     labels = dict(template["metadata"]["labels"])
     labels.pop(HASH, None)

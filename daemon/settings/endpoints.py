@@ -186,7 +186,7 @@ class AlertPollingSettings(Group):
 
     @property
     def selection(self) -> PollSelection:
-        matchers = tuple(one for text in self.match for one in parse_matchers(text))
+        matchers = tuple(*parse_matchers(text) for text in self.match)
         return PollSelection(Pattern(self.receiver) if self.receiver else None, matchers)
 
     @pydantic.field_validator("match")

@@ -10,7 +10,7 @@ import pkgutil
 import re
 import urllib.parse
 from collections.abc import Iterable, Mapping
-from typing import Annotated, Any, ClassVar, Protocol
+from typing import Annotated, Any, ClassVar, Protocol, override
 
 import pydantic
 
@@ -158,6 +158,7 @@ class Secret(FileSecret):
         if not self.read():
             raise errors.ConfigurationError(f"{path}: expected a readable file with {self.expected}")
 
+    @override
     def _is_valid(self, value: str) -> bool:
         # Without this check, an invalid header would only be detected during a rollback.
         return bool(value) and value.isascii() and value.isprintable()
@@ -168,6 +169,7 @@ class SecretUrl(Secret):
 
     expected: ClassVar[str] = "an http or https URL in it"
 
+    @override
     def _is_valid(self, value: str) -> bool:
         try:
             check_http_url(value)

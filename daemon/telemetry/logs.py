@@ -4,7 +4,7 @@ import asyncio
 import logging
 import sys
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, override
 
 import structlog
 
@@ -108,6 +108,7 @@ class Logs(Observer):
         self._drifts: dict[CanaryRef, dict[str, int]] = {}
         """By canary: the number of drift corrections of its rollback, by writer."""
 
+    @override
     def alert_evaluated(self, source: AlertSource, decision: Decision, canary: CanaryRef | None, alert: Alert) -> None:
         # A firing alert is polled again and again, always with the same decision.
         is_repeated = source is AlertSource.POLL and (
@@ -129,12 +130,15 @@ class Logs(Observer):
             firing=alert.firing,
         )
 
+    @override
     def alert_malformed(self, alert: MalformedAlert) -> None:
         self.log.warning("alert.malformed", problem=alert.problem, fingerprint=alert.fingerprint)
 
+    @override
     def alert_failed(self, fingerprint: str, error: BaseException) -> None:
         self.log.error("alert.failed", fingerprint=fingerprint, exc_info=error)
 
+    @override
     def group_truncated(self, count: int, group_key: str) -> None:
         self.log.warning(
             "alerts.truncated",
@@ -143,17 +147,20 @@ class Logs(Observer):
             hint="set max_alerts: 0 for the receiver; Pullback does not know the alerts that were left out",
         )
 
+    @override
     def alerts_polled(self, count: int, error: ExternalError | None) -> None:
         if error is None:
             self.log.debug("alerts.polled", count=count)
         else:
             self.log.warning("alerts.not_polled", error=type(error).__name__, problem=str(error))
 
+    @override
     def button_clicked(self, canary: CanaryRef, revision: str, button: Button, person: str, result: str) -> None:
         self.log.info(
             "button.clicked", canary=str(canary), revision=revision, button=button.value, person=person, result=result
         )
 
+    @override
     def webhook_rejected(self, webhook: RejectedWebhook) -> None:
         canary = "unknown" if webhook.canary is None else str(webhook.canary)
         suppressed = self._invalid_requests.allow(f"{canary} {webhook.status}")
@@ -167,6 +174,7 @@ class Logs(Observer):
                 suppressed=suppressed,
             )
 
+    @override
     def gate_answered(self, webhook: FlaggerWebhook, decision: Decision, *, opened: bool) -> None:
         is_routine = webhook.type in _DEBUG_WEBHOOKS or decision.reason in _ROUTINE_GATE_REASONS
         log = self.log.debug if is_routine else self.log.info
@@ -179,6 +187,7 @@ class Logs(Observer):
             detail=decision.detail,
         )
 
+    @override
     def rollback_decided(self, canary: CanaryRef, request: RollbackRequest, decision: Decision) -> None:
         self._drifts.pop(canary, None)
         self.log.warning(
@@ -194,6 +203,7 @@ class Logs(Observer):
             dry_run=request.dry_run,
         )
 
+    @override
     def step_done(self, canary: CanaryRef, result: StepResult) -> None:
         name, target = _describe_step(result.step)
         if result.error is None:
@@ -212,6 +222,7 @@ class Logs(Observer):
                 problem=str(result.error),
             )
 
+    @override
     def phase_changed(self, before: Rollback | None, after: Rollback) -> None:
         timeline = after.timeline
         started_at = after.started_at
@@ -234,6 +245,7 @@ class Logs(Observer):
         if after.is_finished:
             self._drifts.pop(after.canary, None)
 
+    @override
     def drift_corrected(
         self, canary: CanaryRef, route: RouteStatus, by: WeightDrift | None = None, times: int = 1
     ) -> None:
@@ -256,6 +268,7 @@ class Logs(Observer):
             **owner,
         )
 
+    @override
     def escalated(self, canary: CanaryRef, reason: Reason, detail: str, manual_commands: Sequence[str]) -> None:
         self.log.error(
             "rollback.escalated",
@@ -265,6 +278,7 @@ class Logs(Observer):
             manual_commands=list(manual_commands),
         )
 
+    @override
     def notice_sent(self, canary: CanaryRef, channel: str, key: str, error: ExternalError | None) -> None:
         if error is None:
             self.log.info("notice.sent", canary=str(canary), channel=channel, key=key)
@@ -278,27 +292,34 @@ class Logs(Observer):
                 problem=str(error),
             )
 
+    @override
     def task_failed(self, canary: CanaryRef, leader_task: str, error: ExternalError) -> None:
         self.log.warning(
             "task.failed", canary=str(canary), task=leader_task, error=type(error).__name__, problem=str(error)
         )
 
+    @override
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
         self.log.warning("canary.found_worse", canary=str(canary), finding=finding.text, rule=finding.rule)
 
+    @override
     def hold_changed(self, canary: CanaryRef, detail: str) -> None:
         self.log.info("hold.changed", canary=str(canary), detail=detail)
 
+    @override
     def webhooks_restored(self, canary: CanaryRef) -> None:
         self.log.info("webhooks.restored", canary=str(canary))
 
+    @override
     def record_deleted(self, canary: CanaryRef, name: str) -> None:
         self.log.info("record.deleted", canary=str(canary), record=name)
 
+    @override
     def leadership_changed(self, event: str, detail: str, *, leading: bool) -> None:
         log = self.log.info if event in {"acquired", "released", "takeover"} else self.log.warning
         log("lease." + event, detail=detail, leading=leading)
 
+    @override
     def reconcile_failed(self, canary: CanaryRef, error: BaseException) -> None:
         self.log.error("reconcile.failed", canary=str(canary), exc_info=error)
 
@@ -333,6 +354,7 @@ class Logs(Observer):
     def metrics_checked(self, result: str) -> None:
         self.log.warning("metrics.checked", result=result)
 
+    @override
     def request_refused(self, route: str, reason: str) -> None:
         suppressed = self._invalid_requests.allow(f"{route} {reason}")
         if suppressed is not None:

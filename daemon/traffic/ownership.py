@@ -61,7 +61,7 @@ class Grants:
     """Consent between namespaces. ``references`` are the ReferenceGrants, by their namespace."""
 
     trusted_namespaces: frozenset[str] = frozenset()
-    references: Mapping[str, tuple[ReferenceGrant, ...]] = dataclasses.field(default_factory=dict)
+    references: Mapping[str, tuple[ReferenceGrant, ...]] = frozendict()
     _created: dict[tuple[str, tuple[str, str, str]], dict[str | None, datetime.datetime]] = dataclasses.field(
         default_factory=dict, init=False, repr=False, compare=False
     )

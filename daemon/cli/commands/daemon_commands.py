@@ -111,7 +111,7 @@ async def _read_secret(settings: Settings, secret: str) -> str:
 
 
 def run_doctor(options: argparse.Namespace) -> int:
-    files = [path for name in ("paths", *parser.DOCTOR_FILES) for path in getattr(options, name, ())]
+    files = [*getattr(options, name, ()) for name in ("paths", *parser.DOCTOR_FILES)]
     return engine.run(
         arguments.load_settings(options) if files else cluster.load_daemon_settings(options, checks_access=False),
         files=files,

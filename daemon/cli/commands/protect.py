@@ -277,7 +277,7 @@ def confirm(planned: Sequence[Change], command: str, options: argparse.Namespace
 
 def _print_rules(fleet: Fleet) -> int:
     namespaces = sorted({one.canary.ref.namespace for one in fleet.possible})
-    groups = [group for namespace in namespaces for group in fleet.render_rules(namespace)]
+    groups = [*fleet.render_rules(namespace) for namespace in namespaces]
     if not groups:
         terminal.print_text(
             "There are no rules: they need Prometheus, Alertmanager and metrics of requests.", sys.stderr

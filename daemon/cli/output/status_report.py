@@ -2,7 +2,6 @@
 
 import dataclasses
 import datetime
-import itertools
 import os
 import textwrap
 from collections import Counter
@@ -87,7 +86,7 @@ def format_overview(overview: Overview, size: os.terminal_size) -> str:
     if not overview.canaries:
         return "\n\n".join(["no canaries", *filter(None, ["\n".join(_list_problems(overview))])])
     above = textwrap.wrap(_describe_counts(overview), size.columns)
-    problems = [row for one in _list_problems(overview) for row in _wrap_problem(one, size.columns)]
+    problems = [*_wrap_problem(one, size.columns) for one in _list_problems(overview)]
     below = [*(["", *problems] if problems else []), "", _FOOTER]
     height = size.lines - 2 - len(above) - sum(len(terminal.wrap(line, size.columns)) for line in below)
     return "\n".join([*above, "", *_format_rows(overview, height, size.columns), *below])
@@ -115,7 +114,7 @@ def _format_rows(overview: Overview, height: int, width: int) -> list[str]:
     active = [one for one in overview.canaries if one.health.state is not HealthState.IDLE or one.health.bake_ends_at]
     if len(overview.canaries) < height:
         head, rows = _format_canary_table(overview.canaries, overview.now, width)
-        lines = [head, *itertools.chain.from_iterable(row.full for row in rows)]
+        lines = [head] + [*row.full for row in rows]
         if len(lines) <= height:
             return lines
     if not active:

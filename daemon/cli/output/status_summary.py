@@ -1,7 +1,6 @@
 """One screen about a canary: what users get, what has happened, what has changed, and what to do."""
 
 from collections.abc import Iterator, Sequence
-from typing import Any
 
 from daemon.cli.output import history_table, status_report, terminal
 from daemon.cluster.correlation import versions
@@ -11,9 +10,9 @@ from daemon.oncall.accounts.words import without_statistics
 from daemon.oncall.status.policy.canary_health import HealthState
 from daemon.rollback.policy import messages
 from daemon.util.parsing import text
+from daemon.util.parsing.json_types import MutableJson
 
-_Json = dict[str, Any]
-_Row = tuple[str, str]
+type _Row = tuple[str, str]
 
 _HEIGHT = 23
 """A terminal of 24 lines also shows the next prompt."""
@@ -28,14 +27,14 @@ _QUOTING_ROWS = frozenset({"why", "changed", "verdict"})
 """They have texts of alerts and applications, which must not look like a command to run."""
 
 
-def format_summaries(document: _Json, width: int, taken: int = 0) -> str:
+def format_summaries(document: MutableJson, width: int, taken: int = 0) -> str:
     """``taken`` are the lines that a headline has above them."""
     return "\n\n".join(
         _format_canary(one, document["rollbacks"], width, _HEIGHT - taken) for one in document["canaries"]
     )
 
 
-def format_all(document: _Json, width: int) -> str:
+def format_all(document: MutableJson, width: int) -> str:
     """Every canary and rollback in a table, and a summary of each canary with a release or a problem."""
     canaries = document["canaries"]
     rollbacks = document["rollbacks"]
@@ -54,28 +53,28 @@ def format_all(document: _Json, width: int) -> str:
     return "\n\n".join(filter(None, sections))
 
 
-def _ref(canary: _Json) -> CanaryRef:
+def _ref(canary: MutableJson) -> CanaryRef:
     return CanaryRef(canary["namespace"], canary["name"])
 
 
-def _state(canary: _Json) -> str:
+def _state(canary: MutableJson) -> str:
     return status_report.label_document(canary["health"])
 
 
-def _is_idle(canary: _Json) -> bool:
+def _is_idle(canary: MutableJson) -> bool:
     return canary["health"]["state"] == HealthState.IDLE and not canary["next"]
 
 
-def _is_in_trouble(canary: _Json) -> bool:
+def _is_in_trouble(canary: MutableJson) -> bool:
     """Then the reader has no time for what Pullback can miss in general."""
     return bool(canary["health"]["affectsUsers"] or canary["health"]["state"] in _TROUBLE)
 
 
-def _own(rollbacks: Sequence[_Json], canary: _Json) -> list[_Json]:
+def _own(rollbacks: Sequence[MutableJson], canary: MutableJson) -> list[MutableJson]:
     return [one for one in rollbacks if (one["namespace"], one["canary"]) == (canary["namespace"], canary["name"])]
 
 
-def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int, height: int) -> str:
+def _format_canary(canary: MutableJson, rollbacks: Sequence[MutableJson], width: int, height: int) -> str:
     health = canary["health"]
     own = _own(rollbacks, canary)
     version = f" {_name_version(canary)}" if canary["version"] and not _is_idle(canary) else ""
@@ -96,7 +95,7 @@ def _format_canary(canary: _Json, rollbacks: Sequence[_Json], width: int, height
 # -- the rows
 
 
-def _describe_users(canary: _Json) -> str:
+def _describe_users(canary: MutableJson) -> str:
     weight = canary["weight"]
     names = canary.get("stableName") or canary.get("stable"), _name_version(canary)
     stable, new = (f" ({name})" if name else "" for name in names)
@@ -109,23 +108,23 @@ def _describe_users(canary: _Json) -> str:
     return f"{weight:g}% canary{new}, {FULL_PERCENT - weight:g}% stable{stable}"
 
 
-def _split_why(health: _Json) -> list[str]:
+def _split_why(health: MutableJson) -> list[str]:
     """Each cause gets its own lines, so that a long one does not push the next off the screen."""
     causes = [cause["text"] for cause in health.get("causes", ())]
     return list(filter(None, (*causes, health["course"]))) if len(causes) > 1 else [health["why"]]
 
 
-def _name_version(canary: _Json) -> str:
+def _name_version(canary: MutableJson) -> str:
     return str(canary.get("versionName") or canary["version"] or "")
 
 
-def _list_changes(canary: _Json) -> list[str]:
+def _list_changes(canary: MutableJson) -> list[str]:
     if _is_idle(canary) or canary.get("changes") is None:
         return []
     return canary["changes"] or ["no image, variable or argument"]
 
 
-def _list_problems(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[str]:
+def _list_problems(canary: MutableJson, rollbacks: Sequence[MutableJson]) -> Iterator[str]:
     yield from (one for one in canary["emptyRoutes"] if one not in canary["health"]["why"])
     for rollback in rollbacks:
         yield from status_report.list_open_follow_ups(rollback)
@@ -134,7 +133,7 @@ def _list_problems(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[str]:
                 yield f"{notice['channel']} has not accepted a notification: {notice['error'] or 'no answer yet'}"
 
 
-def _describe_release(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[_Row]:
+def _describe_release(canary: MutableJson, rollbacks: Sequence[MutableJson]) -> Iterator[_Row]:
     health = canary["health"]
     verdict = canary["verdict"]
     if canary["revision"] and not _is_idle(canary):
@@ -151,14 +150,14 @@ def _describe_release(canary: _Json, rollbacks: Sequence[_Json]) -> Iterator[_Ro
         yield "approval", messages.describe_approval(canary["approval"])
 
 
-def _describe_record(record: _Json) -> _Row:
+def _describe_record(record: MutableJson) -> _Row:
     """A page after the promotion is stored as a ``Rollback`` too."""
     if record["isPage"]:
         return "page", f"at {messages.describe_time(record['received'])}; it has moved no traffic"
     return "rollback", _describe_rollback(record)
 
 
-def _describe_rollback(rollback: _Json) -> str:
+def _describe_rollback(rollback: MutableJson) -> str:
     if rollback["secondsToZero"] is None:
         return f"{rollback['phase']} since {messages.describe_time(rollback['received'])}"
     before = max((one["before"] for one in rollback["weights"]), default=0)
@@ -167,7 +166,7 @@ def _describe_rollback(rollback: _Json) -> str:
     return f"{rollback['phase']}: {origin}to 0% in {terminal.format_seconds(rollback['secondsToZero'])}{corrections}"
 
 
-def _describe_setup(canary: _Json) -> Iterator[_Row]:
+def _describe_setup(canary: MutableJson) -> Iterator[_Row]:
     protection = canary["protection"]
     detail = f": {protection['detail']}" if protection["fix"] or not protection["signals"] else ""
     exceptions = f", but {', and '.join(protection['exceptions'])}" if protection["exceptions"] else ""

@@ -236,7 +236,7 @@ class Screen:
 
     def draw(self, lines: Sequence[str], size: os.terminal_size) -> None:
         """Replaces the content by the first lines that fit. Lines that are too long continue on the next row."""
-        rows = [row for line in lines for row in wrap(text.clean(line), size.columns)]
+        rows = [*wrap(text.clean(line), size.columns) for line in lines]
         self._write(_BEGIN_FRAME + "\r\n".join(row + _END_LINE for row in rows[: size.lines]) + _END_FRAME)
 
     @staticmethod

@@ -30,7 +30,7 @@ from daemon.monitoring.promql import syntax
 from daemon.monitoring.promql.syntax import Aggregation, Binary, Call, Expression, LabelMatcher, Selector, Subquery
 from daemon.util.parsing.patterns import Pattern
 
-Correlate = Callable[[Mapping[str, str], Collection[str]], CorrelationResult]
+type Correlate = Callable[[Mapping[str, str], Collection[str]], CorrelationResult]
 
 _EXPRESSION = re.compile(r"[?&](?:g0\.)?expr=([^&#]+)")
 _MAX_EXPRESSION_LENGTH = 16 * 1024

@@ -10,6 +10,7 @@ import dataclasses
 import enum
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from typing import override
 
 from daemon.cluster.correlation import roles
 from daemon.cluster.correlation.versions import UNKNOWN_VALUES, is_reported_by_caller, without_prefix
@@ -96,6 +97,7 @@ class Reference:
     position: tuple[str, int, int] | None = None
     """For one backend of a route: the kind of the route, and the indexes of the rule and of the backend."""
 
+    @override
     def __str__(self) -> str:
         kind = f"{self.kind} " if self.kind in {Kind.VERSION, Kind.HOST} else ""
         return f'{kind}{self.label}="{self.value[:253]}"'

@@ -29,7 +29,7 @@ from daemon.model.route import RouteRef, Service
 from daemon.model.snapshot_parts import AlertEvidence, OtherRollback
 from daemon.monitoring.request_metrics import traefik_ingresses
 
-HostLookup = Callable[[str], Iterable[CanaryRef]]
+type HostLookup = Callable[[str], Iterable[CanaryRef]]
 """Returns the canaries whose route objects serve a host. ``CanaryIndex`` does not contain these hosts, because one
 object can have thousands of hosts and thousands of canaries."""
 
@@ -408,7 +408,7 @@ def _add_names(result: CorrelationResult, hits: Sequence[_Hit]) -> CorrelationRe
     """Applications share version numbers and hosts, so these do not say whose alert it is."""
     named = [hit for hit in hits if hit.reference.identifies and hit.reference.excludes]
     named = [hit for hit in named if hit.reference.kind not in {Kind.VERSION, Kind.HOST}]
-    canaries = frozenset(ref for hit in named for ref in hit.sides)
+    canaries = frozenset(*hit.sides for hit in named)
     return dataclasses.replace(result, names=tuple(hit.reference for hit in named), named_canaries=canaries)
 
 

@@ -28,7 +28,7 @@ def _list_origins(expression: Expression) -> list[Selector]:
         case Subquery():
             return _list_origins(expression.expression)
         case Call() | Aggregation():
-            return [selector for argument in expression.arguments for selector in _list_origins(argument)]
+            return [*_list_origins(argument) for argument in expression.arguments]
         case Binary(operator="or"):
             return _list_origins(expression.left) + _list_origins(expression.right)
         case Binary():

@@ -88,7 +88,7 @@ def is_late(alert: Alert, reader: LabelReader, name: str, versions: set[str], *,
 def _read_selected_names(expression: Expression | None, reader: LabelReader) -> dict[str, str]:
     """The matchers that name an application, as labels."""
     selectors = [] if expression is None else list_selectors(expression)
-    matchers = (matcher for selector in selectors for matcher in selector.matchers)
+    matchers = (*selector.matchers for selector in selectors)
     return {
         matcher.label: read_literal(matcher) or "" for matcher in matchers if reader.kind(matcher.label) in _OWN_NAMES
     }

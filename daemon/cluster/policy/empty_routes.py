@@ -13,7 +13,7 @@ from daemon.model.service import ServiceSpec
 from daemon.traffic.routing.backends import is_stable_name, role_of
 from daemon.traffic.routing.ports import read_port
 
-Labels = Mapping[str, str]
+type Labels = Mapping[str, str]
 _MAX_EARLIER_TEMPLATES = 10
 
 
@@ -27,7 +27,7 @@ class Destinations:
     """The Deployments of the namespace, by name."""
     subsets: Mapping[Service, Mapping[str, Labels]]
     """Only Services with a known DestinationRule."""
-    selectors: Mapping[Service, Labels] = dataclasses.field(default_factory=dict)
+    selectors: Mapping[Service, Labels] = frozendict()
     """Only Services that were read."""
 
 
@@ -165,7 +165,7 @@ def lacks_stable_port(state: Destinations, services: Mapping[str, ServiceSpec]) 
     stable = state.canary.backends.stable
     is_lacking = False
     rules = (route.rules[index] for route in state.routes for index in route.find_rules({one.key for one in stable}))
-    for entry in (entry for rule in rules for entry in rule.backends):
+    for entry in (*rule.backends for rule in rules):
         if entry.backend is not None and entry.backend in stable:
             port = read_port(entry)
             service = services.get(entry.backend.service)

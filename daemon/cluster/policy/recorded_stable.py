@@ -30,7 +30,7 @@ class StableRevision(NamedTuple):
 
 def list_revisions(canary: Canary, records: Sequence[CanaryRevision]) -> list[StableRevision]:
     """The newest first. Under a controller, the first one serves, even if no record shows its promotion."""
-    sightings = [sighting for record in records for sighting in _list_sightings(record, canary)]
+    sightings = [*_list_sightings(record, canary) for record in records]
     earlier = [revision for _, revision in sorted(sightings, key=lambda sighting: sighting.at)][::-1]
     if not canary.has_controller:
         return earlier

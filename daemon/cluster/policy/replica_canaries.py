@@ -7,7 +7,7 @@ such a canary to 0 if annotations declare it, and otherwise only names it.
 import dataclasses
 import shlex
 from collections.abc import Callable, Iterable, Sequence
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 from daemon.cluster.policy.discovery import (
     STABLE_WORKLOAD_ANNOTATION,
@@ -71,6 +71,7 @@ class ReplicaCanary:
             return shlex.join(["kubectl", "annotate", *target, *pairs])
         return f"kubectl scale deployment/{shlex.quote(self.name)} -n {shlex.quote(self.namespace)} --replicas=0"
 
+    @override
     def __str__(self) -> str:
         return f"{self.problem}; to {'add them' if self.route else 'stop it'}: {self.command}"
 

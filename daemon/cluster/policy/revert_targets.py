@@ -28,7 +28,7 @@ def list_bare_images(images: Sequence[str]) -> list[str]:
 def choose_name(entry: RecordedVersion, log: ConfigHistory) -> str:
     """One that no other version has. The tag of a sidecar is the same in most. Empty if there is none."""
     others = (other for other in log.versions if not other.version.matches(entry.version))
-    taken = {name for other in others for name in list_names(other.version.images, other)}
+    taken = {*list_names(other.version.images, other) for other in others}
     return next((name for name in list_names(entry.version.images, entry) if name not in taken), "")
 
 

@@ -20,7 +20,7 @@ from daemon.model.route import Backend, CanaryBackends, Mirror, Route, Rule, Ser
 from daemon.traffic.routing.backends import CANARY_ANNOTATION, STABLE_ANNOTATION, base_name, find_named, infer_backends
 from daemon.traffic.routing.planner import RuleFinder
 
-Application = tuple[str, str]
+type Application = tuple[str, str]
 """The namespace and the ``base_name`` of a Service."""
 
 

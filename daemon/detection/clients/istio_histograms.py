@@ -23,7 +23,7 @@ _KEPT_SECONDS = 300.0
 _MAX_NAMED = 60
 """The histograms of more Services are too large, too."""
 
-_Counters = Mapping[Service, RequestCounters]
+type _Counters = Mapping[Service, RequestCounters]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

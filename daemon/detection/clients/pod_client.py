@@ -155,7 +155,7 @@ async def find_gateways(client: KubernetesClient, gateways: Sequence[GatewayPods
         found.append(sorted(filter(None, read), key=lambda pod: pod.name))
     if refusal is not None and not any(found):
         raise refusal
-    merged = _merge_entries([pod for of_gateway in found for pod in of_gateway])
+    merged = _merge_entries([*of_gateway for of_gateway in found])
     names = dict.fromkeys(pod.name for turn in itertools.zip_longest(*found) for pod in turn if pod is not None)
     return tuple(merged[name] for name in names)
 
@@ -307,7 +307,7 @@ def _find_linkerd_port(proxy: Mapping[str, Any]) -> int:
 
 def _list_ports(containers: Sequence[Mapping[str, Any]]) -> list[tuple[str, int]]:
     """The name and the number of each TCP port."""
-    declared = [port for container in containers for port in (container.get("ports") or ())[:_MAX_CONTAINERS]]
+    declared = [*(container.get("ports") or ())[:_MAX_CONTAINERS] for container in containers]
     return [
         (str(one.get("name") or ""), int(one["containerPort"]))
         for one in declared

@@ -62,8 +62,8 @@ class _Meaning(NamedTuple):
     has_only_class: bool
 
 
-_Series = Sequence[tuple[_Meaning, float]]
-_Values = list[tuple[str, float | None]]
+type _Series = Sequence[tuple[_Meaning, float]]
+type _Values = list[tuple[str, float | None]]
 """The label ``le`` and the value of each line of one series."""
 
 _meanings: dict[int, _Meaning | None] = {}

@@ -295,7 +295,7 @@ def _find_gap(version: VersionReader, name: str, requests_fix: str) -> Link | No
 
 def _find_counters(version: VersionReader) -> set[str]:
     """The names of those that have counted requests."""
-    return {name for one in version.answers.values() if one.requests for name in one.source.split(SOURCE_SEPARATOR)}
+    return {*one.source.split(SOURCE_SEPARATOR) for one in version.answers.values() if one.requests}
 
 
 def _has_ingress(route: Route) -> bool:

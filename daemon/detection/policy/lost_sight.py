@@ -36,7 +36,7 @@ class Look(NamedTuple):
     """Says so if only the pods of stable do not answer."""
 
 
-Looks = Mapping[Source, Look]
+type Looks = Mapping[Source, Look]
 """A source that cannot work for this service is left out."""
 
 

@@ -9,7 +9,6 @@ import dataclasses
 import datetime
 import enum
 import math
-import types
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -112,7 +111,7 @@ class Situation(NamedTuple):
     """That of the canary's workload. It can be newer than the revision that the controller reports."""
     earlier_pods: int = 0
     """After the analysis: the pods of stable that still run the previous version."""
-    looks: lost_sight.Looks = types.MappingProxyType({})
+    looks: lost_sight.Looks = frozendict()
     has_alerts: bool = False
     """Alerts would roll back a canary that fails."""
     is_sight_waived: bool = False
@@ -549,7 +548,7 @@ def _may_be_slower(memory: ReleaseMemory, situation: Situation) -> bool:
     """Errors are fast, but a stable version with mild trouble is still a standard for the speed of its fix."""
     if not memory.is_fix or situation.is_fix or situation.alert_since is not None:
         return memory.is_fix
-    totals = (total for stored in memory.baselines for total in stored.recent[:1])
+    totals = (*stored.recent[:1] for stored in memory.baselines)
     return any(total.failed + total.abandoned >= FAILS_FAR_MORE * total.requests for total in totals)
 
 

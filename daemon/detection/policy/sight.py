@@ -13,7 +13,7 @@ from daemon.model.service import ServicePort, ServiceSpec
 from daemon.monitoring.request_metrics import families, gateway_series
 from daemon.util.parsing.lenient import at
 
-Faults = frozenset[Fault]
+type Faults = frozenset[Fault]
 
 NOTHING: Faults = frozenset()
 ALL: Faults = frozenset(Fault)
@@ -140,12 +140,12 @@ def leads_to_grpc(routes: Sequence[Route], services: Mapping[Service, ServiceSpe
     if routes and all(route.ref.kind == "GRPCRoute" for route in routes):
         return True
     ports = list(_find_routed_ports(routes, services))
-    ports = ports or [port for service in services.values() for port in service.ports]
+    ports = ports or [*service.ports for service in services.values()]
     return bool(ports) and all(port.is_grpc for port in ports)
 
 
 def _find_routed_ports(routes: Sequence[Route], services: Mapping[Service, ServiceSpec]) -> Iterable[ServicePort]:
-    for entry in (entry for route in routes for rule in route.rules for entry in rule.backends):
+    for entry in (*rule.backends for route in routes for rule in route.rules):
         service = services.get(entry.backend.key) if entry.backend is not None else None
         reference = entry.native.get("port") or at(entry.native, "destination", "port", "number")
         if service is not None and isinstance(reference, int | str) and (port := service.find_port(reference)):

@@ -37,8 +37,8 @@ _REFRESH_PAUSES = 20
 """The protection check accepts counters of the age of so many pauses, so it rarely reads an expensive gateway."""
 _TRAEFIK_KINDS = frozenset({"TraefikService", "IngressRoute"})
 
-_ByService = Mapping[Service, RequestCounters]
-_Sent = list[RequestCounters]
+type _ByService = Mapping[Service, RequestCounters]
+type _Sent = list[RequestCounters]
 """To the canary, to stable, and to a subset without pods."""
 
 
@@ -156,7 +156,7 @@ class GatewayReader:
             self._parts = defaultdict(set)
             for namespace, name in set[Service]().union(*self.counters.values()):
                 self._parts[namespace, name.partition("/")[0]].add((namespace, name))
-        return [key for service in services for key in self._parts.get(service, ())]
+        return [*self._parts.get(service, ()) for service in services]
 
     def counters_for(self, canary: Canary) -> dict[str, _ByService]:
         """Those of ``counters`` that count for this canary (invariant 11)."""
@@ -422,7 +422,7 @@ def _name_after_routes(services: frozenset[Service], routes: Sequence[Route]) ->
 
 def find_namesake(store: Store, canary: Canary, *further: Service) -> str:
     """Says which backend of another namespace has the same name at Traefik as one of this canary. Empty if none has."""
-    for own in sorted(service for version in (*(separate_services(canary) or ()), further) for service in version):
+    for own in sorted(*version for version in (*(separate_services(canary) or ()), further)):
         words = _name_traefik_service(*own).split("-")
         for place in range(1, len(words)):
             namespace = "-".join(words[:place])

@@ -528,13 +528,13 @@ def _count(pods: Iterable[PodInterval]) -> float:
 
 
 def _sources(counters: Iterable[RequestCounters]) -> set[str]:
-    return {name for one in counters for name in one.source.split(SOURCE_SEPARATOR)}
+    return {*one.source.split(SOURCE_SEPARATOR) for one in counters}
 
 
 def _comparable(canary: list[PodInterval], stable: list[PodInterval]) -> tuple[list[PodInterval], list[PodInterval]]:
     """The pods with the metric that most of stable's pods have and the canary has, too."""
     offered = _sources(pod.counters for pod in canary)
-    common = Counter(name for pod in stable for name in sorted(_sources([pod.counters]) & offered))
+    common = Counter(*sorted(_sources([pod.counters]) & offered) for pod in stable)
     source = common.most_common(1)[0][0] if common else None
     return (
         [pod for pod in canary if source in _sources([pod.counters])],

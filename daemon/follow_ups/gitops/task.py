@@ -10,7 +10,7 @@ import contextlib
 import dataclasses
 import datetime
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import Protocol
+from typing import Protocol, override
 
 from daemon.cluster.leader.election import Leadership
 from daemon.follow_ups.gitops import policy
@@ -274,7 +274,7 @@ class GitOpsTask(Task):
         return frozenset(record.uid for record in self._store.records(ref))
 
     def _find_owners(self, ref: CanaryRef) -> set[GitOpsOwner]:
-        return {owner for one in self._list_routes(ref) for owner in drift.find_owners(one, self._argocd_namespace)}
+        return {*drift.find_owners(one, self._argocd_namespace) for one in self._list_routes(ref)}
 
     async def _resume_without_record(self, ref: CanaryRef, leadership: Leadership) -> None:
         uids = self._record_uids(ref)
@@ -341,12 +341,13 @@ class DriftRecorder(Task, Observer):
         self._observer = observer
         self._tasks: dict[tuple[str, WeightDrift], asyncio.Task[None]] = {}
 
+    @override
     def drift_corrected(
         self,
         canary: CanaryRef,
         route: RouteStatus,
         by: WeightDrift | None = None,
-        times: int = 1,  # noqa: ARG002 - defined by Observer
+        times: int = 1,
     ) -> None:
         record = self._find_active(canary)
         if by is None or record is None or self._plan_entry(record, by) is None:

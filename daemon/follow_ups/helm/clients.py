@@ -52,7 +52,7 @@ _MAX_RELEASE_BYTES = 16 * 1024 * 1024
 _MAX_RELEASE_VALUES = 1_000_000
 """JSON values in a release. Charts can have large value files."""
 
-ZeroPlanner = Callable[[Mapping[str, Any]], Sequence[PatchOperation]]
+type ZeroPlanner = Callable[[Mapping[str, Any]], Sequence[PatchOperation]]
 """Returns the operations that set a route object to zero. Empty if it is at zero, or has no path to the canary."""
 
 

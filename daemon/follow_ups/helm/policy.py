@@ -108,7 +108,7 @@ class Retry:
     detail: str
 
 
-HelmStep = UpToDate | CreateRevision | MarkSuperseded | Retry | ManualAction
+type HelmStep = UpToDate | CreateRevision | MarkSuperseded | Retry | ManualAction
 
 
 def describe_revision(value: HelmWeightValue, record: Rollback) -> str:

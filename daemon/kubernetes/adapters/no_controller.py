@@ -2,7 +2,7 @@
 
 import datetime
 
-from daemon.kubernetes.adapter import History, Json, SubsetLookup, update_known
+from daemon.kubernetes.adapter import History, SubsetLookup, update_known
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.workloads import deployments, pod_selectors
 from daemon.kubernetes.workloads.deployments import read_max_unavailable
@@ -14,6 +14,7 @@ from daemon.model.rollout_steps import Enforcement
 from daemon.traffic.ownership import Actor
 from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 
 
 class NoControllerAdapter:

@@ -50,7 +50,7 @@ async def add_measurements(client: KubernetesClient, canary: Canary) -> Canary:
     if canary.analysis is None or canary.analysis.has_failures:
         return canary
     runs = [await client.get(_ANALYSIS_RUNS, canary.ref.namespace, name) for name in canary.analysis.runs]
-    if failures := [failure for run in runs for failure in _list_failures(run)]:
+    if failures := [*_list_failures(run) for run in runs]:
         analysis = ControllerAnalysis("; ".join((canary.analysis.text, *failures)), True, canary.analysis.runs)
         return dataclasses.replace(canary, analysis=analysis)
     return canary

@@ -3,11 +3,12 @@
 import math
 from collections.abc import Iterator
 
-from daemon.kubernetes.adapter import Json, SubsetLookup
+from daemon.kubernetes.adapter import SubsetLookup
 from daemon.model.canary import ReportedTraffic
 from daemon.model.route import Backend, CanaryBackends, RouteRef
 from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.util.parsing import lenient
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import mapping, sequence, text
 
 BLUE_GREEN = "Argo Rollouts with blueGreen"
@@ -44,7 +45,7 @@ def read_canary_traffic(namespace: str, strategy: Json, status: Json, pod_share:
         is_applied=bool(weights) and weights.get("verified") is not False and not experiments,
         is_contradicted=weights.get("verified") is False,
         progress_threshold=tuple(mapping(strategy.get("replicaProgressThreshold")).items()),
-        routes=tuple(ref for refs in routes.values() for ref in refs),
+        routes=tuple(*refs for refs in routes.values()),
         unread=(*unread, *(["the Services of an experiment"] if experiments else [])),
         experiments=experiments,
     )

@@ -10,7 +10,7 @@ import math
 from collections.abc import Mapping
 
 from daemon.kubernetes import controller_clock
-from daemon.kubernetes.adapter import Json, SubsetLookup
+from daemon.kubernetes.adapter import SubsetLookup
 from daemon.kubernetes.argo_rollouts import argo_steps, argo_traffic, rollout_failure
 from daemon.kubernetes.argo_rollouts.analysis_runs import read_analysis
 from daemon.kubernetes.argo_rollouts.argo_traffic import read_count
@@ -22,6 +22,7 @@ from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Controller, Work
 from daemon.model.controller_failure import ControllerFailure
 from daemon.model.resources import DEPLOYMENT, FIELD_MANAGER, ROLLOUT_REVISION_LABEL, ROLLOUTS, ObjectKind
 from daemon.util.parsing import formats
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import mapping, sequence, string_map, text
 
 KIND = ROLLOUTS.kind

@@ -4,13 +4,13 @@ import dataclasses
 from collections.abc import Callable
 
 from daemon.kubernetes.borrowing.edit import Edit
-from daemon.kubernetes.borrowing.marks import Json
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.loans import Loan
 from daemon.model.resources import HORIZONTAL_POD_AUTOSCALERS, SCALED_OBJECTS, Resource
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
 from daemon.util.concurrency import conflicts
+from daemon.util.parsing.json_types import Json
 
 AUTOSCALERS = (HORIZONTAL_POD_AUTOSCALERS, SCALED_OBJECTS)
 

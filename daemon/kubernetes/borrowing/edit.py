@@ -14,11 +14,11 @@ from typing import Any
 
 from daemon.kubernetes import managed_fields
 from daemon.kubernetes.borrowing import marks
-from daemon.kubernetes.borrowing.marks import Json
 from daemon.migrations import loans as earlier
 from daemon.model import loans
 from daemon.model.loans import Loan, Mark, Path
 from daemon.model.resources import FIELD_MANAGER
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping
 
 

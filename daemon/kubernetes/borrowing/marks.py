@@ -1,8 +1,8 @@
 """Reads from an object which of its fields Pullback has borrowed. ``daemon.model.loans`` has the rules."""
 
 import json
-from collections.abc import Iterator, Mapping
-from typing import Any, TypedDict
+from collections.abc import Iterator
+from typing import TypedDict
 
 from daemon.kubernetes import managed_fields
 from daemon.migrations import loans as earlier
@@ -10,9 +10,8 @@ from daemon.model import loans
 from daemon.model.loans import Loan, Mark
 from daemon.model.resources import FIELD_MANAGER
 from daemon.util.parsing import json_reader
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence
-
-type Json = Mapping[str, Any]
 
 
 def name_object(document: Json) -> str:

@@ -3,7 +3,7 @@
 import datetime
 import shlex
 
-from daemon.kubernetes.adapter import CanaryReader, History, Json, ObjectReader, SubsetLookup
+from daemon.kubernetes.adapter import CanaryReader, History, ObjectReader, SubsetLookup
 from daemon.kubernetes.borrowing.edit import Edit
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger.canary import (
@@ -22,6 +22,7 @@ from daemon.model.revision import RevertState
 from daemon.model.rollout_steps import Enforcement
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at
 
 

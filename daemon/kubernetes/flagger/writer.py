@@ -8,7 +8,6 @@ from collections.abc import Callable
 
 from daemon.kubernetes.borrowing.borrower import Borrower, Plan
 from daemon.kubernetes.borrowing.edit import Edit
-from daemon.kubernetes.borrowing.marks import Json
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.flagger.canary import FAILING_CHECKS, list_with_lost_webhooks, read_canary
 from daemon.model import loans, suspension, webhook_copy
@@ -18,6 +17,7 @@ from daemon.model.suspension import Suspension, Switch
 from daemon.model.webhook_copy import WebhookCopy
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, count
 
 

@@ -4,15 +4,13 @@ import contextlib
 import fnmatch
 import re
 from collections.abc import Iterator, Mapping
-from typing import Any
 
 from daemon.model.rollback_status import FollowUpKind
 from daemon.util import errors
 from daemon.util.parsing import strict_yaml
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import mapping, sequence, string_map, text
 from daemon.util.parsing.pointers import split_pointer
-
-Json = Mapping[str, Any]
 
 _ANY = "*"
 _MAX_EXPRESSION_LENGTH = 1000

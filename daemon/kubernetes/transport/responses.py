@@ -32,7 +32,7 @@ class ReceivedObject:
     name: str
     version: str
     """``metadata.resourceVersion``."""
-    document: Mapping[str, Any] = dataclasses.field(default_factory=dict)
+    document: Mapping[str, Any] = frozendict()
     problem: str = ""
     size: int = 0
     """See ``json_reader.Document.estimate_memory``."""

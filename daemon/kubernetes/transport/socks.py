@@ -1,6 +1,6 @@
 """Connections through a SOCKS5 proxy, such as that of ``ssh -D``."""
 
-from typing import Any
+from typing import Any, override
 
 import aiohttp
 import aiohttp_socks
@@ -9,6 +9,7 @@ import aiohttp_socks
 class SocksConnector(aiohttp_socks.ProxyConnector):
     """Raises the errors of aiohttp, which the callers expect."""
 
+    @override
     async def connect(self, *arguments: Any, **options: Any) -> aiohttp.connector.Connection:
         try:
             return await super().connect(*arguments, **options)

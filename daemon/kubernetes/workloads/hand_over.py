@@ -7,7 +7,7 @@ next version, where it can be wrong: for example, a second kind of probe, or the
 import contextlib
 import functools
 import json
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
@@ -21,19 +21,18 @@ from daemon.traffic.routing.kind import HANDED_OVER, LAST_APPLIED
 from daemon.traffic.routing.kinds.ingress.nginx import SESSIONS
 from daemon.util import errors
 from daemon.util.concurrency import conflicts
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence, text
 
 _OWN_FIELDS = ("f:pullback.dev/", ".service.pullback.dev/", RESTARTED_AT, LAST_APPLIED, f"/{SESSIONS}")
 """Parts of the names that must outlast the next apply. Without the annotation of a restart, another release would
 start. Without that of ingress-nginx, sessions would return to a canary that is rolled back."""
 
-_Json = Mapping[str, Any]
-
 
 # -- server-side apply, as by Flux and Helm 4
 
 
-def find_appliers(document: _Json, *path: str) -> list[str]:
+def find_appliers(document: Json, *path: str) -> list[str]:
     """The managers whose server-side apply has set fields below ``path``."""
     fields = [f"f:{name}" for name in path]
     applied = (entry for entry in list_entries(document) if _is_apply(entry) and at(entry, "fieldsV1", *fields))
@@ -41,7 +40,7 @@ def find_appliers(document: _Json, *path: str) -> list[str]:
 
 
 async def to_appliers(
-    client: KubernetesClient, actor: Actor, resource: Resource, written: _Json, appliers: Sequence[str]
+    client: KubernetesClient, actor: Actor, resource: Resource, written: Json, appliers: Sequence[str]
 ) -> None:
     """``written`` is the answer to the write. That write is complete, so an error here must not repeat it."""
     namespace = written["metadata"]["namespace"]
@@ -59,7 +58,7 @@ async def to_appliers(
             await client.release_fields(actor, resource, namespace, name, document=dict(written))
 
 
-async def release_route(client: KubernetesClient, resource: Resource, ref: RouteRef, before: Route | None) -> _Json:
+async def release_route(client: KubernetesClient, resource: Resource, ref: RouteRef, before: Route | None) -> Json:
     """Returns the route object, of which Pullback then owns no field. Raises Conflict if it changes too often.
 
     ``before`` is the object before Pullback's writes. Without it, no tool gets a field, because an apply deletes each
@@ -67,7 +66,7 @@ async def release_route(client: KubernetesClient, resource: Resource, ref: Route
     """
     actor = Actor(ref.namespace)
 
-    async def attempt() -> _Json:
+    async def attempt() -> Json:
         document = await client.get(resource, ref.namespace, ref.name)
         appliers = find_appliers(document, "spec")
         if before is None or len(appliers) != 1:
@@ -81,7 +80,7 @@ async def release_route(client: KubernetesClient, resource: Resource, ref: Route
     return await conflicts.retry(attempt)
 
 
-def _plan_omissions(document: _Json, manager: str, select: Callable[[_Json], _Json]) -> Iterator[PatchOperation]:
+def _plan_omissions(document: Json, manager: str, select: Callable[[Json], Json]) -> Iterator[PatchOperation]:
     """Removes the annotations that the tool has omitted since Pullback's write. It could not remove them itself."""
     entries = list_entries(document)
     applied = next(entry for entry in entries if _is_apply(entry) and entry.get("manager") == manager)
@@ -93,12 +92,12 @@ def _plan_omissions(document: _Json, manager: str, select: Callable[[_Json], _Js
         yield from (PatchOperation("remove", json_pointer(name)) for name in omitted)
 
 
-def _select_returning(fields: _Json, *, owned: _Json, values: object) -> _Json:
+def _select_returning(fields: Json, *, owned: Json, values: object) -> Json:
     """The ``fields`` that the tool has ``owned`` before, and those that were absent from the earlier ``values``.
 
     Pullback has restored the absent ones, so their removal loses nothing that a client has applied since.
     """
-    selected: dict[str, _Json] = {}
+    selected: dict[str, Json] = {}
     for name, children in fields.items():
         value = at(values, name.removeprefix("f:"))
         below = _select_returning(children, owned=mapping(owned.get(name)), values=value)
@@ -110,21 +109,21 @@ def _select_returning(fields: _Json, *, owned: _Json, values: object) -> _Json:
 
 
 def _plan_transfer(
-    document: _Json, manager: str, select: Callable[[_Json], _Json] = dict, *, mark: _Json
+    document: Json, manager: str, select: Callable[[Json], Json] = dict, *, mark: Json
 ) -> list[PatchOperation]:
     """``select`` chooses which of Pullback's fields the manager gets."""
     entries = list_entries(document)
     return _plan_entries(entries, _transfer(entries, manager, select, mark))
 
 
-def _plan_entries(present: Sequence[_Json], wanted: Sequence[_Json]) -> list[PatchOperation]:
+def _plan_entries(present: Sequence[Json], wanted: Sequence[Json]) -> list[PatchOperation]:
     return [
         PatchOperation("test", "/metadata/managedFields", present),
         PatchOperation("replace", "/metadata/managedFields", wanted),
     ]
 
 
-def _transfer(entries: Sequence[_Json], manager: str, select: Callable[[_Json], _Json], mark: _Json) -> list[_Json]:
+def _transfer(entries: Sequence[Json], manager: str, select: Callable[[Json], Json], mark: Json) -> list[Json]:
     """The manager also gets the fields ``mark`` if it inherits any."""
     own = [entry for entry in entries if entry.get("manager") == FIELD_MANAGER]
     restored = [entry for entry in own if not entry.get("subresource")]
@@ -140,8 +139,8 @@ def _transfer(entries: Sequence[_Json], manager: str, select: Callable[[_Json], 
     return [{**heir, "fieldsV1": fields}, *(entry for entry in entries if entry is not heir and entry not in own)]
 
 
-def _without_own(fields: _Json) -> _Json:
-    kept: dict[str, _Json] = {}
+def _without_own(fields: Json) -> Json:
+    kept: dict[str, Json] = {}
     for name, children in fields.items():
         remaining = _without_own(children)
         # An apply would remove the whole map if its manager owned nothing but the map itself.
@@ -151,14 +150,14 @@ def _without_own(fields: _Json) -> _Json:
     return kept
 
 
-def _is_apply(entry: _Json) -> bool:
+def _is_apply(entry: Json) -> bool:
     return entry.get("operation") == "Apply" and not entry.get("subresource")
 
 
 # -- client-side apply, as by kubectl and Argo CD
 
 
-def plan_last_applied(document: _Json, restored: _Json) -> list[PatchOperation]:
+def plan_last_applied(document: Json, restored: Json) -> list[PatchOperation]:
     """Adds the fields that ``restored`` brings back to the annotation in which such a tool remembers its own."""
     if not (applied := read_last_applied(document)):
         return []

@@ -5,7 +5,6 @@ With another label, a subset such as ``version: v4`` would select no pod, and al
 
 import dataclasses
 from collections.abc import Collection, Mapping
-from typing import Any
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
@@ -14,9 +13,8 @@ from daemon.model.revision import PodTemplate
 from daemon.model.route import Service
 from daemon.model.version import template_hash
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import mapping, sequence, string_map
-
-Json = Mapping[str, Any]
 
 
 async def read_service_selectors(client: KubernetesClient, namespace: str) -> dict[Service, dict[str, str]] | None:

@@ -7,7 +7,6 @@ pods with the new label.
 
 import dataclasses
 from collections.abc import Collection, Iterator, Mapping
-from typing import Any
 
 from daemon.kubernetes import access_review
 from daemon.kubernetes.adapter import release_own_fields
@@ -21,9 +20,9 @@ from daemon.traffic.ownership import USER
 from daemon.traffic.routing.backends import is_canary_name
 from daemon.traffic.routing.kinds.istio import read_subsets
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import mapping, sequence, string_map
 
-Json = Mapping[str, Any]
 _RESOURCES = (DESTINATION_RULES_V1, DESTINATION_RULES_V1BETA1)
 
 

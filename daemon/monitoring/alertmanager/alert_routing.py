@@ -13,7 +13,7 @@ from daemon.util.parsing.formats import duration_or_default
 from daemon.util.parsing.lenient import list_mappings, list_texts, mapping
 from daemon.util.parsing.matchers import Matcher, parse_route_matchers
 
-Path = tuple[str | int, ...]
+type Path = tuple[str | int, ...]
 
 UNKNOWN = "\0"
 """Stands for a label value that is known only when the alert fires."""

@@ -250,9 +250,7 @@ class AlertmanagerAlerts:
             ]
         except BadRequestError as error:
             raise errors.Rejected(f"Alertmanager's alerts cannot be read: {error}") from error
-        return AlertGroup(
-            alerts=tuple(alert for group in groups for alert in group.alerts), truncated=0, group_key="", receiver=""
-        )
+        return AlertGroup(alerts=tuple(*group.alerts for group in groups), truncated=0, group_key="", receiver="")
 
     async def _read_peer(self, url: str) -> list[Any]:
         query = {"active": "true", "silenced": "false", "inhibited": "false", "unprocessed": "false"}
@@ -372,7 +370,7 @@ def _to_webhooks(
 ) -> Iterator[dict[str, Any]]:
     """Webhooks with the selected alerts, newest first. An alert that several peers have occurs once."""
     alerts: dict[object, Any] = {}
-    for position, alert in enumerate(alert for response in responses.values() for alert in response):
+    for position, alert in enumerate(*response for response in responses.values()):
         if not isinstance(at(alert, "labels"), dict):
             alerts[position] = alert  # the parser reports it
         elif is_selected({str(name): str(value) for name, value in alert["labels"].items()}):
@@ -384,9 +382,8 @@ def _to_webhooks(
     # current revision.
     newest_first = sorted(alerts.values(), key=_start_time, reverse=True)
     external_url = next(iter(responses)).removesuffix(_PATH)
-    for first in range(0, len(newest_first), _ALERTS_PER_WEBHOOK):
-        page = newest_first[first : first + _ALERTS_PER_WEBHOOK]
-        yield {"version": "4", "externalURL": external_url, "alerts": page}
+    for page in itertools.batched(newest_first, _ALERTS_PER_WEBHOOK, strict=False):
+        yield {"version": "4", "externalURL": external_url, "alerts": list(page)}
 
 
 def _to_webhook_alert(alert: Mapping[str, Any]) -> dict[str, Any]:

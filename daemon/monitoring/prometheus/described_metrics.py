@@ -7,7 +7,7 @@ import asyncio
 import datetime
 import math
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, override
 
 import aiohttp
 
@@ -69,6 +69,7 @@ class DescribedCanaryMetrics(PrometheusCanaryMetrics):
         super().__init__(session, url=url, window=window, timeout=timeout, access=access)
         self.describe = RequestDescriber(self._api, custom).describe
 
+    @override
     async def read(self, metric: ChartMetric, sources: frozenset[ChartSource], span: ChartRange) -> Readings:
         described = sorted((one for one in sources if isinstance(one, DescribedSource)), key=lambda one: one.matchers)
         found = dict(await super().read(metric, sources - set(described), span))
@@ -89,6 +90,7 @@ class DescribedCanaryMetrics(PrometheusCanaryMetrics):
         """The PromQL of a chart, over this window. Empty for a percentile without a histogram."""
         return _chart_query(metric, source, seconds)
 
+    @override
     async def read_counters(self, source: ChartSource, span: ChartRange) -> tuple[Points, Points]:
         if not isinstance(source, DescribedSource):
             return await super().read_counters(source, span)
@@ -136,10 +138,12 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
         self._any_counter = select_any_counter(custom)
         self._unclear_until: dict[CanaryRef, float] = {}
 
+    @override
     def has_canary_metrics(self, canary: Canary) -> bool:
         """False for a while after a read that has shown neither requests of users nor their absence."""
         return asyncio.get_running_loop().time() >= self._unclear_until.get(canary.ref, -math.inf)
 
+    @override
     async def read_canary_rate(self, canary: Canary) -> float | None:
         rate = None if is_rollout(canary) else await super().read_canary_rate(canary)
         if rate is not None:
@@ -174,11 +178,13 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
         query = f"sum({every} unless {unclear} or sum by (instance) ({unclear}) > {_SCRAPE_RATE})"
         return any(self._convert(_read_values, await self._request("query", {"query": query})))
 
+    @override
     async def read_last_request_time(
         self, canary: Canary, since: datetime.datetime, until: datetime.datetime
     ) -> datetime.datetime | None:
         return None if is_rollout(canary) else await super().read_last_request_time(canary, since, until)
 
+    @override
     async def read_missing_metrics(self) -> tuple[str, ...]:
         missing = await super().read_missing_metrics()
         has_other = missing and at(await self._request("query", {"query": self._any_counter}), "result")

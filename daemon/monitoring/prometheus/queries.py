@@ -108,7 +108,7 @@ def _sum(data: dict[str, Any]) -> float | None:
 
 
 def _last_positive_time(data: dict[str, Any]) -> datetime.datetime | None:
-    points = [point for series in data["result"] for point in series["values"]]
+    points = [*series["values"] for series in data["result"]]
     times = [float(time) for time, value in points if float(value) > 0]
     return datetime.datetime.fromtimestamp(max(times), datetime.UTC) if times else None
 

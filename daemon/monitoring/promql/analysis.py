@@ -21,7 +21,7 @@ from daemon.monitoring.promql.syntax import (
     iterate_nodes,
 )
 
-Recordings = Mapping[str, Expression]
+type Recordings = Mapping[str, Expression]
 """Expressions of the recording rules, by the names of their series."""
 
 _REVERSED = {">": "<", "<": ">", ">=": "<=", "<=": ">="}
@@ -267,7 +267,7 @@ class Labels:
 
 ALL_LABELS = Labels(False, frozenset())
 NO_LABELS = Labels(True, frozenset())
-RecordedLabels = Mapping[str, Labels]
+type RecordedLabels = Mapping[str, Labels]
 """Labels of recorded series, by their names."""
 
 _SELECTING_AGGREGATIONS = frozenset({"topk", "bottomk", "limitk", "limit_ratio"})

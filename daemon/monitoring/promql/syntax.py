@@ -106,10 +106,10 @@ class Subquery:
     window: float
 
 
-Expression = Selector | Number | Text | Call | Aggregation | Binary | Subquery
+type Expression = Selector | Number | Text | Call | Aggregation | Binary | Subquery
 
 
-_Patterns = Mapping[str, tuple[str, str]]
+type _Patterns = Mapping[str, tuple[str, str]]
 """The operator and the regular expression of each stand-in."""
 
 

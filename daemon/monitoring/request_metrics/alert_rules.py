@@ -23,7 +23,7 @@ from daemon.monitoring.request_metrics.description import (
 )
 from daemon.monitoring.request_metrics.rule_subjects import OneCanary, Subject
 
-Rule = dict[str, Any]
+type Rule = dict[str, Any]
 
 INTERVAL = 15
 """Seconds between two evaluations. Scrapes that are more frequent do not shorten the windows."""

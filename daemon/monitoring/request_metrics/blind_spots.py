@@ -18,7 +18,7 @@ from daemon.monitoring.request_metrics.description import (
 )
 from daemon.util.parsing.lenient import at, sequence
 
-Labels = Mapping[str, str]
+type Labels = Mapping[str, str]
 
 TARGET_LABELS = ("service", "kubernetes_name", "job")
 """The first of these that a series has can name the Service through which Prometheus has found the pod."""
@@ -64,7 +64,7 @@ def _follows_services(config: Any) -> bool:
 
 def _names_canary(config: Any, canary: Canary) -> bool:
     discoveries = sequence(at(config, "kubernetes_sd_configs"))
-    namespaces = [name for one in discoveries for name in sequence(at(one, "namespaces", "names"))]
+    namespaces = [*sequence(at(one, "namespaces", "names")) for one in discoveries]
     if namespaces and canary.workload_namespace not in namespaces:
         return False
     return canary.canary_service in str(config) or f"{name_monitor(canary)}/" in str(at(config, "job_name"))

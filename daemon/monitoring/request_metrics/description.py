@@ -268,7 +268,7 @@ def count_requests(counters: Sequence[Counted], matchers: str, window: str, *, s
     whole value if its pod was scraped one window ago. ``increase`` also needs two samples in the window. With only one,
     the difference to the sample before it counts.
     """
-    target = f"job, instance, {', '.join(sorted({label for one in PLACES[:2] for label in one[:2]}))}"
+    target = f"job, instance, {', '.join(sorted({*one[:2] for one in PLACES[:2]}))}"
     scraped = f"{templates.select(counters[0].name, matchers)} offset {window}"
     terms = []
     for counter in counters:

@@ -107,13 +107,12 @@ class GatewayRules:
         """For each version."""
         for track in ("canary", "stable"):
             terms = [
-                term
+                *self._count_forms(gateway, status, stable=track == "stable")
                 for gateway in self._gateways
                 for status in statuses(gateway.metric)
-                for term in self._count_forms(gateway, status, stable=track == "stable")
             ]
             if counted := "\n  or ".join(terms):
-                forms = (form for one in self._gateways for form in one.forms(stable=track == "stable"))
+                forms = (*one.forms(stable=track == "stable") for one in self._gateways)
                 names = dict.fromkeys(shared_rules.name_canary(self._name, one.label, one.pattern) for one in forms)
                 # ingress-nginx has a label canary of its own. To replace it could make two series equal.
                 changes = [("gateway_canary", "$1", "canary", "(.*)"), *names, ("track", track, "", "")]

@@ -49,7 +49,7 @@ def _describe(
     name: str, series: Sequence[Mapping[str, str]], own_paths: Collection[str], names: Collection[str]
 ) -> OwnCounter | None:
     words = set(re.split("[_:]", name.lower()))
-    labels = {label for one in series for label in one}
+    labels = {*one for one in series}
     status_label = next((label for label in sorted(labels) if _has_statuses(label, series)), "")
     if not status_label or words.isdisjoint(_REQUESTS) or not words.isdisjoint(_NOT_SERVED | _SIZES):
         return None

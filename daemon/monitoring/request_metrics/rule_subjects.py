@@ -3,6 +3,7 @@
 import abc
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
+from typing import override
 
 from daemon.monitoring.promql import templates
 from daemon.monitoring.request_metrics import families, shared_rules
@@ -98,9 +99,11 @@ class OneCanary(Subject):
         self.stable_matcher = "" if description.revision_label else 'track="stable"'
         self.revision_keys = "track" if self.stable_matcher else HASH_LABEL if description.has_hash else "version"
 
+    @override
     def joined(self, record: str) -> str:
         return templates.select(self.prefix + record, match_exactly("namespace", self._description.namespace))
 
+    @override
     def identify(self, expression: str) -> str:
         found = self._description
         names = "|".join(dict.fromkeys((found.canary, found.stable)))
@@ -116,6 +119,7 @@ class OneCanary(Subject):
             changes.append((HASH_LABEL, "$1", found.revision_label, f".*-({HASH_PATTERN})-{SUFFIX_PATTERN}"))
         return replace_labels(expression, changes)
 
+    @override
     def find_stable_pods(self) -> Iterator[tuple[str, str]]:
         if self.stable_matcher:
             yield "stable_pods", self.series("requests:slow", self.stable_matcher)
@@ -125,6 +129,7 @@ class OneCanary(Subject):
                 self._find_known_stable(f'pullback_canary_active{{{self.scope}, stable_hash!=""}}', "version"),
             )
 
+    @override
     def of_stable(self, by_name: str, by_revision: str, operation: str = "", aggregation: str = "min") -> str:
         if self.stable_matcher:
             return f"{aggregation} by ({self.keys}) ({self.series(by_name, self.stable_matcher)})"
@@ -145,6 +150,7 @@ class _AllWorkloads(Subject):
         self.title = f"Canary {{{{ $labels.{workload} }}}} in {{{{ $labels.{namespace} }}}}"
         self.revision_title = f"version {{{{ $labels.{version} }}}}"
 
+    @override
     def find_stable_pods(self) -> Iterator[tuple[str, str]]:
         known = 'pullback_canary_active{workload!="", stable_workload!=""} == 1'
         for label, source in (
@@ -163,6 +169,7 @@ class _AllWorkloads(Subject):
         yield "releases", releases
         yield "stable_pods", self._find_known_stable(self.series("releases", 'stable_hash!=""'), self._version)
 
+    @override
     def of_stable(self, by_name: str, by_revision: str, operation: str = "", aggregation: str = "min") -> str:
         workload = self._workload
         by = f"by ({self.keys})"
@@ -198,6 +205,7 @@ class MeshWorkloads(_AllWorkloads):
             "version": '{{ if ne $labels.destination_version "unknown" }}{{ $labels.destination_version }}{{ end }}',
         }
 
+    @override
     def identify(self, expression: str) -> str:
         return expression
 
@@ -218,6 +226,7 @@ class ApplicationWorkloads(_AllWorkloads):
         self.histogram_seconds = family.seconds
         self.alert_labels = {}
 
+    @override
     def identify(self, expression: str) -> str:
         return replace_labels(expression, [("workload", "$1", "pod", f"(.+)-{HASH_PATTERN}-{SUFFIX_PATTERN}")])
 

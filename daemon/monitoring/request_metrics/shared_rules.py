@@ -23,7 +23,7 @@ _MEMBERS = re.compile(rf'canary=~"([a-z0-9-]*{_STEMS.pattern}[a-z0-9-]*)"')
 _MAX_QUERY_BYTES = query_limit.MAX_BYTES - 2000
 """The operator can add a matcher to each selector."""
 
-Groups = list[dict[str, Any]]
+type Groups = list[dict[str, Any]]
 
 
 def find_stem(name: str, versions: Iterable[str]) -> str:

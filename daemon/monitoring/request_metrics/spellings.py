@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from daemon.monitoring.promql.templates import name_label
 from daemon.monitoring.request_metrics.description import DOTTED_POD, Counted, RequestDescription
 
-Series = tuple[Mapping[str, str], float]
+type Series = tuple[Mapping[str, str], float]
 """The labels, including ``__name__``, and the value."""
 
 NAME_LABEL = "pullback_name"

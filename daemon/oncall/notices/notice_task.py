@@ -37,7 +37,7 @@ _MAX_NOTICES = 50
 """Of one rollback in one call. A rollback has fewer."""
 
 
-UpdateDelivery = Callable[[Callable[[DeliveryState], DeliveryState]], Awaitable[DeliveryState]]
+type UpdateDelivery = Callable[[Callable[[DeliveryState], DeliveryState]], Awaitable[DeliveryState]]
 """Applies a change to the delivery state in the latest version of a record. Returns the new state."""
 
 

@@ -3,7 +3,7 @@
 import asyncio
 import datetime
 from collections.abc import Iterable
-from typing import Protocol
+from typing import Protocol, override
 
 from daemon.model.alert import Alert, AlertSource
 from daemon.model.canary import CanaryRef
@@ -34,11 +34,12 @@ class DrillObserver(Observer):
         self._clock = clock
         self._pending: asyncio.Queue[tuple[Alert, Decision]] = asyncio.Queue(_MAX_PENDING_DRILLS)
 
+    @override
     def alert_evaluated(
         self,
-        source: AlertSource,  # noqa: ARG002 - defined by Observer
+        source: AlertSource,
         decision: Decision,
-        canary: CanaryRef | None,  # noqa: ARG002
+        canary: CanaryRef | None,
         alert: Alert,
     ) -> None:
         ignored = decision.verdict is Verdict.IGNORE and decision.reason is not Reason.ALREADY_HANDLED

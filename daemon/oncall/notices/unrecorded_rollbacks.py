@@ -8,6 +8,7 @@ import asyncio
 import dataclasses
 from collections import Counter
 from collections.abc import Mapping
+from typing import override
 
 from daemon.cluster.store import Store
 from daemon.model import protocols
@@ -101,9 +102,10 @@ class UnrecordedRollbacks(Observer):
     def _selects(self, channel: str, ref: CanaryRef, severity: Severity) -> bool:
         return is_selected(self._selectors.get(channel, EVERYTHING), self._store, ref, severity)
 
+    @override
     def alert_evaluated(
         self,
-        source: AlertSource,  # noqa: ARG002 - defined by Observer
+        source: AlertSource,
         decision: Decision,
         canary: CanaryRef | None,
         alert: Alert,
@@ -120,6 +122,7 @@ class UnrecordedRollbacks(Observer):
             subject = alerts_without_canary.about_unread_route(match.unread_route, match.namespace, match.detail, alert)
             self._without_canary.add(subject, alert)
 
+    @override
     def step_done(self, canary: CanaryRef, result: StepResult) -> None:
         if not isinstance(result.step, CreateRollback | UpdateRollback) or isinstance(result.error, errors.Conflict):
             return

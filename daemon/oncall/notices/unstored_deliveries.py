@@ -10,8 +10,8 @@ from daemon.util import errors
 
 _MAX_RECORDS = 10_000
 
-_Change = Callable[[DeliveryState], DeliveryState]
-_Update = Callable[[_Change], Awaitable[DeliveryState]]
+type _Change = Callable[[DeliveryState], DeliveryState]
+type _Update = Callable[[_Change], Awaitable[DeliveryState]]
 
 
 class UnstoredDeliveries:

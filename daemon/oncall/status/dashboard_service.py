@@ -39,7 +39,7 @@ from daemon.util.concurrency.time_slices import iterate_in_slices
 MAX_ROLLBACKS = 50
 """Rollbacks of one canary that its page shows."""
 
-ListPods = Callable[[Canary, tuple[Workload | None, Workload | None]], Awaitable[list[dict[str, Any]]]]
+type ListPods = Callable[[Canary, tuple[Workload | None, Workload | None]], Awaitable[list[dict[str, Any]]]]
 
 
 class DashboardService:

@@ -279,7 +279,7 @@ class KnownHealth:
     row: dict[str, Any] | None = None
 
 
-Ranking = Sequence[KnownHealth]
+type Ranking = Sequence[KnownHealth]
 
 
 class HealthCache:

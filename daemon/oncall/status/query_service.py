@@ -46,7 +46,7 @@ _SETTLED_PHASES = frozenset({CanaryPhase.INITIALIZED, CanaryPhase.SUCCEEDED})
 """The stable version has the revision of the canary."""
 IN_PROGRESS_PHASES = UNDER_ANALYSIS | PRIMARY_CHANGING
 
-ReadDoubt = Callable[[], trust.Doubt | None]
+type ReadDoubt = Callable[[], trust.Doubt | None]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -30,7 +30,7 @@ _MAX_LATE_RESULT_AGE = 600.0
 _MAX_RESULTS = 100_000
 """The oldest results are removed first."""
 
-Key = tuple[CanaryRef, str, str]
+type Key = tuple[CanaryRef, str, str]
 """Canary, check and scope: pod template and attempt, and for a success criterion also the gate and the weight."""
 
 

@@ -14,7 +14,7 @@ from daemon.model.revision import CanaryRevision
 from daemon.release.history.policy import comparison
 from daemon.rollback.context import Task, TaskContext
 
-Totals = tuple[RequestCounters, RequestCounters]
+type Totals = tuple[RequestCounters, RequestCounters]
 """Of the canary and of stable."""
 
 _WRITES_PER_SECOND = 2.0

@@ -12,6 +12,7 @@ import dataclasses
 import datetime
 from collections import defaultdict
 from collections.abc import Awaitable, Callable
+from typing import override
 
 from daemon.cluster.policy import discovery
 from daemon.cluster.policy.bake_failures import is_page_after_promotion
@@ -224,7 +225,7 @@ class RevisionRecorder:
         patches = list_zero_patches(self._snapshots.route_statuses(canary))
         if not patches or any(record.is_active for record in self._store.records(canary.ref)):
             return None
-        return limit_originals(original for patch in patches for original in patch.originals)
+        return limit_originals(*patch.originals for patch in patches)
 
     # -- writes
 
@@ -422,6 +423,7 @@ class TimelineObserver(Observer):
         self._clock = clock
         self._revision_recorder = revision_recorder
 
+    @override
     def gate_answered(self, hook: FlaggerWebhook, decision: Decision, *, opened: bool) -> None:
         now = self._clock.now()
         if hook.type is WebhookType.EVENT:
@@ -445,6 +447,7 @@ class TimelineObserver(Observer):
         entries = PendingEntries(entries=(entry,), gates=gates)
         self._revision_recorder.add_entries(hook.canary, self._find_template(hook), entries)
 
+    @override
     def alert_evaluated(self, source: AlertSource, decision: Decision, canary: CanaryRef | None, alert: Alert) -> None:
         if canary is None or decision.reason in {Reason.ALREADY_ROLLING_BACK, Reason.NOTHING_TO_RESUME}:
             return
@@ -456,10 +459,12 @@ class TimelineObserver(Observer):
         key = f"{alert.fingerprint} {alert.firing} {decision.reason}"
         self._add_entry(canary, TimelineEntry(self._clock.now(), EntryKind.ALERT, key, text))
 
+    @override
     def alert_missed(self, missed: MissedAlert) -> None:
         for ref in missed.candidates:
             self._revision_recorder.add_entries(ref, CURRENT_REVISION, PendingEntries(missed_alerts=(missed,)))
 
+    @override
     def phase_changed(self, before: Rollback | None, after: Rollback) -> None:
         is_first = before is not None and before.phase is RollbackPhase.PENDING
         if is_first and after.trigger is Trigger.MANUAL and after.requested_by != UNDONE_REVERT:
@@ -472,18 +477,20 @@ class TimelineObserver(Observer):
         entry = TimelineEntry(self._clock.now(), EntryKind.ROLLBACK, f"{after.name} {after.phase}", text)
         self._add_entry(after.canary, entry)
 
+    @override
     def drift_corrected(
         self,
         canary: CanaryRef,
         route: RouteStatus,
         by: WeightDrift | None = None,
-        times: int = 1,  # noqa: ARG002
+        times: int = 1,
     ) -> None:
         writer = route.writers[0] if route.writers else "an unknown client"
         writer = f"{by.owner} ({writer})" if by is not None else writer
         text = f"{writer} raised {route.ref} to {route.weight:g}%, and Pullback set it to 0 again"
         self._add_entry(canary, TimelineEntry(self._clock.now(), EntryKind.ROLLBACK, f"raised {route.ref}", text))
 
+    @override
     def button_clicked(self, canary: CanaryRef, revision: str, button: Button, person: str, result: str) -> None:
         text = f"{person} clicked {button}: {result}"
         entry = TimelineEntry(self._clock.now(), EntryKind.ACTION, text, text)
@@ -491,6 +498,7 @@ class TimelineObserver(Observer):
         template = next((one.template_hash for one in records if one.revision == revision), CURRENT_REVISION)
         self._revision_recorder.add_entries(canary, template, PendingEntries(entries=(entry,)))
 
+    @override
     def requests_compared(self, canary: CanaryRef, result: CheckResult) -> None:
         verdict = result.verdict if isinstance(result, VerdictResult) else None
         check = CheckRecord(
@@ -503,6 +511,7 @@ class TimelineObserver(Observer):
         )
         self._revision_recorder.add_entries(canary, CURRENT_REVISION, PendingEntries(checks=(check,)))
 
+    @override
     def rollback_judged(self, canary: CanaryRef, template: str, memory: ReleaseMemory) -> None:
         verdict = CanaryVerdict(VerdictState.UNKNOWN, memory=memory)
         detail = "the whole service, compared with its requests before the release"
@@ -516,10 +525,12 @@ class TimelineObserver(Observer):
         )
         self._revision_recorder.add_entries(canary, template, PendingEntries(checks=(check,)))
 
+    @override
     def canary_found_worse(self, canary: CanaryRef, finding: RequestFinding) -> None:
         entry = TimelineEntry(self._clock.now(), EntryKind.CHECK, "requests", f"requests: {finding.text}")
         self._add_entry(canary, entry)
 
+    @override
     def check_finished(self, gate: str, target: CheckTarget, status: CheckStatus) -> None:
         result = status.result
         now = status.finished_at or self._clock.now()

@@ -9,7 +9,7 @@ from daemon.kubernetes.workloads import deployments
 from daemon.model.canary import Workload
 from daemon.model.event import Event
 from daemon.model.resources import PODS, REPLICA_SETS
-from daemon.release.pod_start.policy import Json
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, sequence
 
 _MAX_OBJECTS = 200

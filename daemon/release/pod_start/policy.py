@@ -7,16 +7,15 @@ message, which can be the end of its log, and the output of a probe's command.
 import dataclasses
 import datetime
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
 
 from daemon.model.event import Event
 from daemon.model.pod_start import PodStart, StartCause
 from daemon.util.parsing import formats
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence, text
 from daemon.util.parsing.text import quote_line
-
-Json = Mapping[str, Any]
 
 _LASTING = datetime.timedelta(minutes=2)
 _SURVIVAL = datetime.timedelta(seconds=15)

@@ -19,9 +19,10 @@ from daemon.model.pod_start import PodStart, StartCause
 from daemon.model.resources import PODS
 from daemon.model.revision import CanaryRevision, EntryKind, TimelineEntry
 from daemon.release.pod_start import policy
-from daemon.release.pod_start.policy import Finding, Json
+from daemon.release.pod_start.policy import Finding
 from daemon.rollback.context import Task, TaskContext
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 
 _READ_SECONDS = 10.0
 """Before the first read of a release's pods, and between two reads."""

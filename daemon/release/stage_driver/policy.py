@@ -34,7 +34,7 @@ class CheckFailures:
 
     revision: str = ""
     weight: float = 0.0
-    counts: Mapping[str, tuple[int, datetime.datetime | None, str]] = dataclasses.field(default_factory=dict)
+    counts: Mapping[str, tuple[int, datetime.datetime | None, str]] = frozendict()
     """By check: the count, and the time and detail of the last failure."""
     definite: frozenset[str] = frozenset()
     """The checks whose first failure is enough."""
@@ -130,7 +130,7 @@ class StartRollback:
     detail: str
 
 
-NextStep = Wait | AskGates | CheckHealth | RestartStages | RemoveAdvance | StartRollback
+type NextStep = Wait | AskGates | CheckHealth | RestartStages | RemoveAdvance | StartRollback
 
 
 def has_steps(canary: Canary, checked: frozenset[WebhookType]) -> bool:
@@ -346,7 +346,7 @@ class RestoreOptInRules:
     finished: CanaryRevision
 
 
-FinishStep = Wait | CloseRoutes | ScaleCanaryToZero | RestoreReplicas | RestoreOptInRules
+type FinishStep = Wait | CloseRoutes | ScaleCanaryToZero | RestoreReplicas | RestoreOptInRules
 
 
 def needs_finish_plan(canary: Canary) -> bool:

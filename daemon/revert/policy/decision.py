@@ -44,7 +44,7 @@ class Refusal:
     problem: str
 
 
-RevertDecision = ChosenVersion | RollBackCanary | ContinueRevert | AlreadyUndone | Refusal
+type RevertDecision = ChosenVersion | RollBackCanary | ContinueRevert | AlreadyUndone | Refusal
 
 
 def decide(facts: RevertFacts, number: int | None = None, *, target: str = "") -> RevertDecision:

@@ -18,13 +18,13 @@ class ConfigFacts:
     history: ConfigHistory = dataclasses.field(default_factory=ConfigHistory)
     deployed: RecordedVersion | None = None
     """The version of the workload that a revert writes."""
-    config_maps: Mapping[str, ConfigMap] = dataclasses.field(default_factory=dict)
+    config_maps: Mapping[str, ConfigMap] = frozendict()
     """By name."""
-    copies: Mapping[str, ConfigMap] = dataclasses.field(default_factory=dict)
+    copies: Mapping[str, ConfigMap] = frozendict()
     """By digest."""
-    obstacles: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    obstacles: Mapping[str, str] = frozendict()
     """Why the caller must not write a ConfigMap, by its name."""
-    pod_starts: Mapping[str, datetime.datetime] = dataclasses.field(default_factory=dict)
+    pod_starts: Mapping[str, datetime.datetime] = frozendict()
     """When each stable pod has last started a container. Empty if that is unknown."""
 
 

@@ -6,7 +6,7 @@ It restores only what a release has changed, and what no workload outside that r
 import dataclasses
 import itertools
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 from daemon.cluster.policy.revisions import compare_tracked
 from daemon.model.canary import read_annotations_hash
@@ -23,6 +23,7 @@ class ConfigWrite(NamedTuple):
     current: ConfigMap
     wanted: ConfigMap
 
+    @override
     def __str__(self) -> str:
         if self.current.digest == ABSENT:
             return f"ConfigMap {self.name} (it was deleted)"
@@ -37,6 +38,7 @@ class Left(NamedTuple):
     is_suspect: bool = True
     """Something shows that the release has changed it. So the revert does not bring the whole version back."""
 
+    @override
     def __str__(self) -> str:
         return f"{self.name}, because {self.why}"
 
@@ -125,11 +127,11 @@ def _list_later_changes(facts: RevertFacts, wanted: PodTemplate) -> list[ConfigC
         # Flagger also releases each new flag or certificate. The way back to another image does not undo those,
         # unless they only try other values for the keys of the release.
         is_release = not have_same_checksums(recorded, earlier) or recorded.version.has_spec_of(wanted.identity)
-        keys = {key for change in promoted for key in change.keys}
+        keys = {*change.keys for change in promoted}
         promoted += [change for change in recorded.changes if is_release or (change.keys and keys >= set(change.keys))]
     unpromoted = known.deployed if known.deployed != known.history.serving else None
     releases = filter(None, (unpromoted, known.history.candidate))
-    return [*known.history.left_changes, *(change for recorded in releases for change in recorded.changes), *promoted]
+    return [*known.history.left_changes, *(*recorded.changes for recorded in releases), *promoted]
 
 
 def _find_obstacle(facts: RevertFacts, name: str, current: ConfigMap, released: set[str]) -> str:

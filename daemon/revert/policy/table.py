@@ -47,7 +47,7 @@ class Question(NamedTuple):
     doubt: str
 
 
-Choice = Target | Question | None
+type Choice = Target | Question | None
 """None stands for the rollback of the canary."""
 
 

@@ -141,7 +141,7 @@ class Escalated:
     """The observer knows that a person must act."""
 
 
-Event = Observed | Evaluated | Recorded | RoutesWritten | Executed | Raised | ProofBlocked | ZeroProof | Escalated
+type Event = Observed | Evaluated | Recorded | RoutesWritten | Executed | Raised | ProofBlocked | ZeroProof | Escalated
 
 
 def advance(rollback: ActiveRollback, event: Event) -> ActiveRollback:

@@ -90,7 +90,7 @@ def _kubectl_name(route: RouteRef) -> str:
 #
 # The input is the JSON of the HTTP API.
 
-Document = Mapping[str, Any]
+type Document = Mapping[str, Any]
 """A JSON object of ``controller.query_service``."""
 
 

@@ -75,7 +75,7 @@ def add_route_changes(request: RollbackRequest, snapshot: CanarySnapshot) -> Rol
 def merge_originals(*sources: Iterable[OriginalValue]) -> tuple[OriginalValue, ...]:
     """The first value of each field counts."""
     merged: dict[object, OriginalValue] = {}
-    for original in (one for source in sources for one in source):
+    for original in (*source for source in sources):
         merged.setdefault(_original_key(original), original)
     return limit_originals(merged.values())
 

@@ -17,7 +17,7 @@ from daemon.model.route import RouteStatus, name_rule
 from daemon.model.steps import RequestWeight
 from daemon.traffic.controllers.kinds import controller_of
 
-AnyRollback = Rollback | RollbackRequest
+type AnyRollback = Rollback | RollbackRequest
 
 _SAME_DEPLOYMENT = datetime.timedelta(seconds=2)
 """A replica can observe the weight of a deployment this much earlier than its pod template."""

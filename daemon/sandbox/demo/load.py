@@ -96,7 +96,7 @@ class Load:
     max_seconds: float = 300.0
     in_flight: int = 64
     request_timeout: float = 10.0
-    headers: Mapping[str, str] = field(default_factory=dict)
+    headers: Mapping[str, str] = frozendict()
     """Additional headers of every request."""
     tally: Tally = field(default_factory=Tally)
     _task: asyncio.Task[None] | None = None

@@ -1,10 +1,9 @@
 """The objects of the demo: the Flagger canary `podinfo` in the namespace `shop`."""
 
-from typing import Any
-
 from daemon.kubernetes.flagger.canary import build_webhooks
 from daemon.sandbox.programs.prometheus import Workload
 from daemon.server.authentication import webhook_password
+from daemon.util.parsing.json_types import MutableJson
 
 NAMESPACE = "shop"
 NAME = "podinfo"
@@ -20,17 +19,15 @@ WORKLOADS = (
     Workload(cluster=CANARY, namespace=NAMESPACE, workload=NAME, service=CANARY, version=NEW),
 )
 
-Json = dict[str, Any]
 
-
-def template(version: str) -> Json:
+def template(version: str) -> MutableJson:
     return {
         "metadata": {"labels": {"app": NAME, "version": version}},
         "spec": {"containers": [{"name": NAME, "image": f"registry.example/{NAME}:{version}"}]},
     }
 
 
-def deployment(version: str) -> Json:
+def deployment(version: str) -> MutableJson:
     return {
         "apiVersion": "apps/v1",
         "kind": "Deployment",
@@ -43,7 +40,7 @@ def deployment(version: str) -> Json:
     }
 
 
-def pod(workload: Json, port: int, number: int = 0) -> Json:
+def pod(workload: MutableJson, port: int, number: int = 0) -> MutableJson:
     """One pod of a Deployment. Its metrics are on this port of this machine."""
     name = workload["metadata"]["name"]
     labels = workload["spec"]["template"]["metadata"]["labels"]
@@ -61,7 +58,7 @@ def pod(workload: Json, port: int, number: int = 0) -> Json:
     }
 
 
-def canary(daemon_url: str, hook_secret: str) -> Json:
+def canary(daemon_url: str, hook_secret: str) -> MutableJson:
     webhooks = build_webhooks(daemon_url, NAMESPACE, webhook_password(hook_secret, NAMESPACE))
     return {
         "apiVersion": "flagger.app/v1beta1",
@@ -83,7 +80,7 @@ def canary(daemon_url: str, hook_secret: str) -> Json:
     }
 
 
-def first_route() -> Json:
+def first_route() -> MutableJson:
     """Return the routes before Flagger creates its VirtualService: all traffic to the first version."""
     return {
         "apiVersion": "networking.istio.io/v1",
@@ -93,7 +90,7 @@ def first_route() -> Json:
     }
 
 
-def notification(starts_at: str, version: str = NEW) -> Json:
+def notification(starts_at: str, version: str = NEW) -> MutableJson:
     """Return a webhook body of Alertmanager, with the labels of the alert rule CanaryHighErrorRate."""
     labels = {
         "alertname": "CanaryHighErrorRate",

@@ -14,7 +14,6 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
 
 import aiohttp
 import yaml
@@ -32,6 +31,7 @@ from daemon.sandbox.programs.alertmanager import Alertmanager, start_alertmanage
 from daemon.sandbox.programs.packages import AlertingBinaries
 from daemon.sandbox.programs.processes import ChildProcess, Children, free_ports, stop, wait_until_ready
 from daemon.sandbox.programs.prometheus import Prometheus, start_prometheus
+from daemon.util.parsing.json_types import MutableJson
 
 CHECKOUT = Path(__file__).parents[3]
 _FILES = CHECKOUT if (CHECKOUT / "helm/pullback").is_dir() else Path(__file__).parent / "files"
@@ -54,8 +54,7 @@ MIN_ERROR_SHARE = 0.015
 """The alert rules do not fire below this error share."""
 MAX_LOAD_SECONDS = 7 * 24 * 3600.0
 
-Json = dict[str, Any]
-Reporter = Callable[[str], None]
+type Reporter = Callable[[str], None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,15 +110,15 @@ class Stack:
         behaviour = application.Behaviour(error_ratio=error_share, random_errors=random_errors)
         await application.set_behaviour(self.session, self.canary_port, behaviour)
 
-    def records(self) -> list[Json]:
+    def records(self) -> list[MutableJson]:
         return self.api.list("rollbacks", NAMESPACE)
 
-    def record(self) -> Json:
+    def record(self) -> MutableJson:
         """Return the latest Rollback object, or an empty dict."""
         records = self.records()
         return max(records, key=lambda one: str(one["metadata"]["creationTimestamp"])) if records else {}
 
-    def status(self) -> Json:
+    def status(self) -> MutableJson:
         return self.record().get("status") or {}
 
     def weight(self) -> int:
@@ -294,7 +293,7 @@ def _configure(stack: Stack) -> None:
     """Write the configuration of the daemon: addresses, credentials, and a short proof window."""
     files = [str(stack.token_file)]
     credentials = {"bearer_token_files": files, "password_files": files}
-    proof: Json = {"window": "3s", "read_interval": "500ms"}
+    proof: MutableJson = {"window": "3s", "read_interval": "500ms"}
     if stack.prometheus is not None:
         # The shipped query looks back one minute, which is four scrapes of 15 s.
         series = 'istio_requests_total{destination_workload="$workload",destination_workload_namespace="$namespace"}'

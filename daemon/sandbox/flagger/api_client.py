@@ -8,12 +8,12 @@ import json
 import ssl as tls
 from collections.abc import Mapping
 from types import TracebackType
-from typing import Any, Self
+from typing import Self
 
 import aiohttp
 import msgspec
 
-Json = dict[str, Any]
+from daemon.util.parsing.json_types import MutableJson
 
 MERGE_PATCH = "application/merge-patch+json"
 
@@ -69,10 +69,10 @@ class ApiClient:
             await self._session.close()
             self._session = None
 
-    async def get(self, path: str) -> Json:
+    async def get(self, path: str) -> MutableJson:
         return await self._call("GET", path)
 
-    async def find(self, path: str) -> Json | None:
+    async def find(self, path: str) -> MutableJson | None:
         """Return the object, or None if it does not exist."""
         try:
             return await self.get(path)
@@ -81,19 +81,19 @@ class ApiClient:
                 return None
             raise
 
-    async def create(self, path: str, body: Json) -> Json:
+    async def create(self, path: str, body: MutableJson) -> MutableJson:
         return await self._call("POST", path, body)
 
-    async def replace(self, path: str, body: Json) -> Json:
+    async def replace(self, path: str, body: MutableJson) -> MutableJson:
         """Replace an object. Raises ApiError with ``is_conflict`` if it has changed since ``body`` was read."""
         return await self._call("PUT", path, body)
 
-    async def merge(self, path: str, body: Json) -> Json:
+    async def merge(self, path: str, body: MutableJson) -> MutableJson:
         return await self._call("PATCH", path, body, MERGE_PATCH)
 
     async def _call(
-        self, method: str, path: str, body: Json | None = None, content_type: str = "application/json"
-    ) -> Json:
+        self, method: str, path: str, body: MutableJson | None = None, content_type: str = "application/json"
+    ) -> MutableJson:
         if self._session is None:
             raise RuntimeError("the client is not open: use `async with`")
         query = {} if method == "GET" else {"fieldManager": self._agent}
@@ -114,7 +114,7 @@ class ApiClient:
         return _decoded(status, raw)
 
 
-def _decoded(status: int, raw: bytes) -> Json:
+def _decoded(status: int, raw: bytes) -> MutableJson:
     try:
         answer = msgspec.json.decode(raw)
     except ValueError, msgspec.DecodeError:
@@ -136,5 +136,5 @@ def deployment_path(namespace: str, name: str = "") -> str:
     return object_path(group="apps", version="v1", namespace=namespace, plural="deployments", name=name)
 
 
-def resource_version(body: Json) -> str:
+def resource_version(body: MutableJson) -> str:
     return str(body["metadata"].get("resourceVersion", ""))

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from daemon.kubernetes.flagger.canary import compute_checksum
-from daemon.sandbox.flagger.api_client import Json, object_path
+from daemon.sandbox.flagger.api_client import object_path
+from daemon.util.parsing.json_types import MutableJson
 
 GROUP = "flagger.app"
 VERSION = "v1beta1"
@@ -67,7 +68,7 @@ def _hash_text(text: str) -> str:
 class Canary:
     """A Canary as it was at the start of a tick. The writes of the tick do not change it."""
 
-    body: Json
+    body: MutableJson
 
     @property
     def name(self) -> str:
@@ -78,23 +79,23 @@ class Canary:
         return str(self.body["metadata"]["namespace"])
 
     @property
-    def spec(self) -> Json:
-        spec: Json = self.body["spec"]
+    def spec(self) -> MutableJson:
+        spec: MutableJson = self.body["spec"]
         return spec
 
     @property
-    def status(self) -> Json:
-        status: Json = self.body.get("status") or {}
+    def status(self) -> MutableJson:
+        status: MutableJson = self.body.get("status") or {}
         return status
 
     @property
-    def analysis(self) -> Json:
-        analysis: Json = self.spec.get("analysis") or self.spec.get("canaryAnalysis") or {}
+    def analysis(self) -> MutableJson:
+        analysis: MutableJson = self.spec.get("analysis") or self.spec.get("canaryAnalysis") or {}
         return analysis
 
     @property
-    def service(self) -> Json:
-        service: Json = self.spec.get("service") or {}
+    def service(self) -> MutableJson:
+        service: MutableJson = self.spec.get("service") or {}
         return service
 
     @property
@@ -172,10 +173,10 @@ class Canary:
         return compute_checksum(self.status)
 
     @property
-    def webhooks(self) -> list[Json]:
+    def webhooks(self) -> list[MutableJson]:
         return list(self.analysis.get("webhooks") or ())
 
-    def webhooks_of_type(self, kind: str) -> list[Json]:
+    def webhooks_of_type(self, kind: str) -> list[MutableJson]:
         return [hook for hook in self.webhooks if (hook.get("type") or "rollout") == kind]
 
     @property
@@ -230,7 +231,7 @@ class Canary:
     def promotion_step(self) -> int:
         return int(self.analysis.get("stepWeightPromotion", 0))
 
-    def has_new_revision(self, template: Json, configs: dict[str, str] | None = None) -> bool:
+    def has_new_revision(self, template: MutableJson, configs: dict[str, str] | None = None) -> bool:
         """Return whether a pod template differs from the last applied and the last promoted one, or has other
         ConfigMaps or Secrets than the last applied one."""
         if not self.last_applied or (configs and configs != self.status.get("trackedConfigs")):
@@ -248,7 +249,7 @@ class Canary:
         return Canary(body)
 
     @property
-    def owner_reference(self) -> Json:
+    def owner_reference(self) -> MutableJson:
         """The owner reference of objects that belong to this Canary."""
         return {
             "apiVersion": f"{GROUP}/{VERSION}",

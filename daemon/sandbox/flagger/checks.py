@@ -7,11 +7,11 @@ set to 0.
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from daemon.sandbox.flagger.api_client import Json
 from daemon.sandbox.flagger.canary import PROGRESSING, Canary
 from daemon.sandbox.flagger.webhooks import METRICS, WARNING, WebhookClient, WebhookFailedError
+from daemon.util.parsing.json_types import MutableJson
 
-Metrics = Callable[[Mapping[str, Any]], float | None]
+type Metrics = Callable[[Mapping[str, Any]], float | None]
 """Returns the success rate of a Canary in percent, or None if Prometheus has no values."""
 
 
@@ -70,7 +70,7 @@ class AnalysisChecks:
         return True
 
 
-def _find_violation(canary: Canary, metric: Json, rate: float | None) -> str | None:
+def _find_violation(canary: Canary, metric: MutableJson, rate: float | None) -> str | None:
     if rate is None:
         return (
             f"Halt advancement no values found for istio metric {metric['name']} probably"

@@ -15,13 +15,13 @@ from daemon.sandbox.flagger.api_client import (
     ApiClient,
     ApiError,
     HaltedError,
-    Json,
     deployment_path,
     object_path,
     resource_version,
 )
 from daemon.sandbox.flagger.canary import Canary
 from daemon.sandbox.flagger.timeline import DEPLOYMENT, FLAGGER_ANNOTATIONS, Timeline, deployment_text
+from daemon.util.parsing.json_types import MutableJson
 
 SELECTOR_LABELS = ("app", "name", "app.kubernetes.io/name")
 FLUX = "toolkit.fluxcd.io"
@@ -48,11 +48,11 @@ class Deployments:
         self._second = second
         self._now = now
 
-    async def template(self, canary: Canary) -> Json:
-        template: Json = (await self._get(canary, canary.target))["spec"]["template"]
+    async def template(self, canary: Canary) -> MutableJson:
+        template: MutableJson = (await self._get(canary, canary.target))["spec"]["template"]
         return template
 
-    async def read_configs(self, canary: Canary, template: Json) -> dict[str, str]:
+    async def read_configs(self, canary: Canary, template: MutableJson) -> dict[str, str]:
         """Return the hashes of the ConfigMaps and Secrets in ``envFrom`` and in volumes, as in ``trackedConfigs``."""
         spec = template["spec"]
         configs = {}
@@ -203,10 +203,10 @@ class Deployments:
             self._timeline.add(canary.key, DEPLOYMENT, deployment_text(stored))
             return
 
-    def _not_ready_reason(self, found: Json, deadline: int, threshold: int) -> tuple[str, bool] | None:
+    def _not_ready_reason(self, found: MutableJson, deadline: int, threshold: int) -> tuple[str, bool] | None:
         return not_ready_reason(found, timedelta(seconds=deadline * self._second), threshold, self._now())
 
-    async def _scale(self, canary: Canary, found: Json, replicas: int) -> None:
+    async def _scale(self, canary: Canary, found: MutableJson, replicas: int) -> None:
         name = str(found["metadata"]["name"])
         try:
             stored = await self._api.merge(deployment_path(canary.namespace, name), {"spec": {"replicas": replicas}})
@@ -215,14 +215,14 @@ class Deployments:
         if resource_version(stored) != resource_version(found):
             self._timeline.add(canary.key, DEPLOYMENT, deployment_text(stored))
 
-    async def _get(self, canary: Canary, name: str) -> Json:
+    async def _get(self, canary: Canary, name: str) -> MutableJson:
         try:
             return await self._api.get(deployment_path(canary.namespace, name))
         except ApiError as error:
             raise HaltedError(f"deployment {name}.{canary.namespace} get query error: {error}") from error
 
 
-def not_ready_reason(found: Json, deadline: timedelta, threshold: int, now: datetime) -> tuple[str, bool] | None:
+def not_ready_reason(found: MutableJson, deadline: timedelta, threshold: int, now: datetime) -> tuple[str, bool] | None:
     """Return why a Deployment is not ready, and whether its deadline has passed; None if it is ready."""
     status = found.get("status") or {}
     if int(found["metadata"].get("generation", 0)) > int(status.get("observedGeneration", 0)):
@@ -250,13 +250,13 @@ def not_ready_reason(found: Json, deadline: timedelta, threshold: int, now: date
     return f"waiting for rollout to finish: {text}", is_final
 
 
-def _is_deadline_exceeded(available: Json, deadline: timedelta, now: datetime) -> bool:
+def _is_deadline_exceeded(available: MutableJson, deadline: timedelta, now: datetime) -> bool:
     if available.get("status") != "False" or available.get("reason") != "MinimumReplicasUnavailable":
         return False
     return datetime.fromisoformat(available["lastUpdateTime"]) + deadline < now
 
 
-def _selector(found: Json) -> tuple[str, str]:
+def _selector(found: MutableJson) -> tuple[str, str]:
     labels = (found["spec"].get("selector") or {}).get("matchLabels") or {}
     for label in SELECTOR_LABELS:
         if label in labels:
@@ -268,8 +268,8 @@ def _selector(found: Json) -> tuple[str, str]:
     )
 
 
-def _primary_template(target: Json, label: str, value: str) -> Json:
-    template: Json = copy.deepcopy(target["spec"]["template"])
+def _primary_template(target: MutableJson, label: str, value: str) -> MutableJson:
+    template: MutableJson = copy.deepcopy(target["spec"]["template"])
     metadata = template.setdefault("metadata", {})
     metadata["labels"] = {**(metadata.get("labels") or {}), label: value}
     # The new ID causes a rolling update of the primary even if the template is unchanged.

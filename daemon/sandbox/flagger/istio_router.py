@@ -10,9 +10,10 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
-from daemon.sandbox.flagger.api_client import ApiClient, ApiError, HaltedError, Json, object_path, resource_version
+from daemon.sandbox.flagger.api_client import ApiClient, ApiError, HaltedError, object_path, resource_version
 from daemon.sandbox.flagger.canary import TOTAL_WEIGHT, Canary
 from daemon.sandbox.flagger.timeline import FLAGGER_ANNOTATIONS, VIRTUAL_SERVICE, Timeline, virtual_service_text
+from daemon.util.parsing.json_types import MutableJson
 
 GROUP = "networking.istio.io"
 KUBECTL_CONFIGURATION = "kubectl.kubernetes.io/last-applied-configuration"
@@ -61,7 +62,7 @@ class IstioRouter:
     async def read(self, canary: Canary) -> Weights:
         """Return the current weights. As in Flagger, weights 0 and 0 mean that there is no route (HaltedError)."""
         found = await self._get(canary)
-        route: list[Json] = []
+        route: list[MutableJson] = []
         for candidate in found["spec"].get("http") or ():
             destinations = candidate.get("route") or []
             if any(_host(destination) == canary.canary_host for destination in destinations):
@@ -82,7 +83,7 @@ class IstioRouter:
         body["spec"]["http"] = _spec(canary, weights)["http"]
         await self._replace(canary, found, body, "update failed")
 
-    async def _create(self, canary: Canary, spec: Json) -> None:
+    async def _create(self, canary: Canary, spec: MutableJson) -> None:
         body = {
             "apiVersion": f"{GROUP}/{self._version}",
             "kind": "VirtualService",
@@ -101,13 +102,13 @@ class IstioRouter:
             raise HaltedError(f"VirtualService {_full_name(canary)} create error: {error}") from error
         self._timeline.add(canary.key, VIRTUAL_SERVICE, virtual_service_text(created))
 
-    async def _get(self, canary: Canary) -> Json:
+    async def _get(self, canary: Canary) -> MutableJson:
         try:
             return await self._api.get(self._path(canary))
         except ApiError as error:
             raise HaltedError(f"VirtualService {_full_name(canary)} get query error {error}") from error
 
-    async def _replace(self, canary: Canary, before: Json, body: Json, error_text: str) -> None:
+    async def _replace(self, canary: Canary, before: MutableJson, body: MutableJson, error_text: str) -> None:
         try:
             stored = await self._api.replace(self._path(canary), body)
         except ApiError as error:
@@ -125,11 +126,11 @@ def _full_name(canary: Canary) -> str:
     return f"{canary.apex}.{canary.namespace}"
 
 
-def _host(destination: Json) -> str:
+def _host(destination: MutableJson) -> str:
     return str((destination.get("destination") or {}).get("host", ""))
 
 
-def _spec(canary: Canary, weights: Weights) -> Json:
+def _spec(canary: Canary, weights: Weights) -> MutableJson:
     hosts = list(canary.service.get("hosts") or ())
     if canary.apex not in hosts and "*" not in hosts:
         hosts.append(canary.apex)

@@ -5,7 +5,7 @@ import copy
 from collections.abc import Callable
 from datetime import datetime
 
-from daemon.sandbox.flagger.api_client import ApiClient, ApiError, HaltedError, Json, resource_version
+from daemon.sandbox.flagger.api_client import ApiClient, ApiError, HaltedError, resource_version
 from daemon.sandbox.flagger.canary import (
     FAILED,
     FINALISING,
@@ -20,6 +20,7 @@ from daemon.sandbox.flagger.canary import (
     revision_hash,
 )
 from daemon.sandbox.flagger.timeline import CANARY, Timeline, status_text
+from daemon.util.parsing.json_types import MutableJson
 
 _CONFLICT_PAUSES = (0.01, 0.05, 0.25)
 
@@ -37,7 +38,7 @@ _CONDITIONS = {
 
 _PHASES_WITH_COUNTERS = (PROGRESSING, WAITING, PROMOTING)
 
-Change = Callable[[Json, Canary], None]
+type Change = Callable[[MutableJson, Canary], None]
 
 
 class StatusWriter:
@@ -51,7 +52,7 @@ class StatusWriter:
     async def initializing(self, canary: Canary) -> None:
         """Write the first status of a new Canary."""
 
-        def change(status: Json, fresh: Canary) -> None:
+        def change(status: MutableJson, fresh: Canary) -> None:
             status.update(phase=INITIALIZING, canaryWeight=0, failedChecks=0, iterations=0)
             self._set_condition(status, fresh, INITIALIZING)
 
@@ -60,7 +61,7 @@ class StatusWriter:
     async def sync(
         self,
         canary: Canary,
-        template: Json,
+        template: MutableJson,
         phase: str,
         *,
         weight: int = 0,
@@ -71,7 +72,7 @@ class StatusWriter:
         """Set phase and counters, and set the last applied revision to the deployed template."""
         revision = revision_hash(template)
 
-        def change(status: Json, fresh: Canary) -> None:
+        def change(status: MutableJson, fresh: Canary) -> None:
             status.update(
                 phase=phase,
                 canaryWeight=weight,
@@ -89,7 +90,7 @@ class StatusWriter:
     async def phase(self, canary: Canary, phase: str) -> None:
         """Set the phase. Most phases set the weight in the status to 0, regardless of the routes."""
 
-        def change(status: Json, fresh: Canary) -> None:
+        def change(status: MutableJson, fresh: Canary) -> None:
             status["phase"] = phase
             if phase not in _PHASES_WITH_COUNTERS:
                 status.update(canaryWeight=0, iterations=0)
@@ -104,7 +105,7 @@ class StatusWriter:
     async def set(self, canary: Canary, **counters: int) -> None:
         """Set canaryWeight, failedChecks or iterations."""
 
-        def change(status: Json, _fresh: Canary) -> None:
+        def change(status: MutableJson, _fresh: Canary) -> None:
             status.update(counters)
 
         await self._update(canary, change)
@@ -128,13 +129,13 @@ class StatusWriter:
                 self._timeline.add(canary.key, CANARY, status_text(stored))
             return
 
-    async def _read_again(self, canary: Canary) -> Json:
+    async def _read_again(self, canary: Canary) -> MutableJson:
         try:
             return await self._api.get(canary.path)
         except ApiError as error:
             raise HaltedError(f"canary {canary.full_name} get query failed: {error}") from error
 
-    def _set_condition(self, status: Json, fresh: Canary, phase: str) -> None:
+    def _set_condition(self, status: MutableJson, fresh: Canary, phase: str) -> None:
         """Set the condition. Its lastTransitionTime changes only together with its status."""
         condition_status, message = _CONDITIONS[phase]
         current = next((c for c in fresh.status.get("conditions") or () if c["type"] == "Promoted"), None)

@@ -7,8 +7,9 @@ shows the response of the API server. A write without a change adds no line.
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import override
 
-from daemon.sandbox.flagger.api_client import Json
+from daemon.util.parsing.json_types import MutableJson
 
 WEBHOOK = "HOOK"
 VIRTUAL_SERVICE = "VS"
@@ -31,6 +32,7 @@ class Line:
     kind: str
     text: str
 
+    @override
     def __str__(self) -> str:
         return f"{self.kind} {self.text}"
 
@@ -88,7 +90,7 @@ class Timeline:
         return await self.next(matches, within=within)
 
 
-def virtual_service_text(body: Json) -> str:
+def virtual_service_text(body: MutableJson) -> str:
     """Format the weights of each HTTP route, the generation, and annotations and labels of other clients."""
     router = [
         "/".join(str(destination.get("weight", 0)) for destination in route.get("route") or ())
@@ -101,7 +103,7 @@ def virtual_service_text(body: Json) -> str:
     return text + (f" foreign={','.join(foreign)}" if foreign else "")
 
 
-def status_text(body: Json) -> str:
+def status_text(body: MutableJson) -> str:
     status = body.get("status") or {}
     return (
         f"phase={status.get('phase')} canaryWeight={status.get('canaryWeight')}"
@@ -110,7 +112,7 @@ def status_text(body: Json) -> str:
     )
 
 
-def deployment_text(body: Json) -> str:
+def deployment_text(body: MutableJson) -> str:
     """Format name, desired replicas, and the image tag of the first container as the revision."""
     spec = body["spec"]
     image = str(spec["template"]["spec"]["containers"][0].get("image", ""))

@@ -12,9 +12,9 @@ from datetime import datetime
 import aiohttp
 import yarl
 
-from daemon.sandbox.flagger.api_client import Json
 from daemon.sandbox.flagger.canary import DEFAULT_WEBHOOK_TIMEOUT_SECONDS, Canary, parse_duration
 from daemon.sandbox.flagger.timeline import NO_RESPONSE, WEBHOOK, Timeline, webhook_text
+from daemon.util.parsing.json_types import MutableJson
 
 NORMAL = "Normal"
 WARNING = "Warning"
@@ -64,9 +64,9 @@ class _Response:
         return self.status is None or self.status == 429 or (self.status >= 500 and self.status != 501)
 
 
-def payload(canary: Canary, phase: str, metadata: Mapping[str, str] | None) -> Json:
+def payload(canary: Canary, phase: str, metadata: Mapping[str, str] | None) -> MutableJson:
     """Return the body of a webhook request, with the keys in the order of Flagger."""
-    body: Json = {
+    body: MutableJson = {
         "name": canary.name,
         "namespace": canary.namespace,
         "phase": phase,
@@ -77,7 +77,7 @@ def payload(canary: Canary, phase: str, metadata: Mapping[str, str] | None) -> J
     return body
 
 
-def event_payload(canary: Canary, hook: Json, message: str, kind: str, at: datetime) -> Json:
+def event_payload(canary: Canary, hook: MutableJson, message: str, kind: str, at: datetime) -> MutableJson:
     """Return the body for an event webhook. The metadata of the webhook cannot replace the fields of the event."""
     metadata = {
         **(hook.get("metadata") or {}),
@@ -88,7 +88,7 @@ def event_payload(canary: Canary, hook: Json, message: str, kind: str, at: datet
     return payload(canary, canary.phase, metadata)
 
 
-def encode_body(body: Json) -> bytes:
+def encode_body(body: MutableJson) -> bytes:
     """Encode JSON as Go does: compact, with escaped HTML characters."""
     text = json.dumps(body, separators=(",", ":"), ensure_ascii=False)
     return "".join(_HTML.get(character, character) for character in text).encode()
@@ -126,7 +126,7 @@ class WebhookClient:
         if pause is not None:
             await pause.wait_for_release()
 
-    async def call(self, canary: Canary, hook: Json, phase: str) -> None:
+    async def call(self, canary: Canary, hook: MutableJson, phase: str) -> None:
         """Call one webhook. Raises WebhookFailedError unless it responds with success."""
         body = payload(canary, phase, hook.get("metadata"))
         await self._call(canary, hook, body, message=None)
@@ -141,7 +141,7 @@ class WebhookClient:
                 # Flagger ignores this error, too. The timeline contains the response.
                 continue
 
-    async def _call(self, canary: Canary, hook: Json, body: Json, *, message: str | None) -> None:
+    async def _call(self, canary: Canary, hook: MutableJson, body: MutableJson, *, message: str | None) -> None:
         url = str(hook["url"])
         timeout = parse_duration(str(hook.get("timeout") or "")) or DEFAULT_WEBHOOK_TIMEOUT_SECONDS
         kind = str(hook.get("type") or "rollout")

@@ -81,11 +81,11 @@ def _warn_about_rules(name: str, spec: JsonObject) -> None:
 
 def _rules(node: Any) -> list[str]:
     if isinstance(node, list):
-        return [rule for item in node for rule in _rules(item)]
+        return [*_rules(item) for item in node]
     if not isinstance(node, dict):
         return []
     own = [str(r.get("rule", "")).strip() for r in node.get("x-kubernetes-validations") or ()]
-    return own + [rule for below in node.values() for rule in _rules(below)]
+    return own + [*_rules(below) for below in node.values()]
 
 
 def serve(catalog: Catalog, definition: JsonObject) -> Resource:

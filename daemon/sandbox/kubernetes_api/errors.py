@@ -3,7 +3,7 @@
 import json
 from typing import Any
 
-JsonObject = dict[str, Any]
+type JsonObject = dict[str, Any]
 
 PAGE_NOT_FOUND = b"404 page not found\n"
 BAD_PATCH = "the server rejected our request due to an error in our request"

@@ -9,7 +9,7 @@ from typing import Any, Literal
 from daemon.sandbox.kubernetes_api.errors import REASONS, ApiError, JsonObject
 from daemon.sandbox.kubernetes_api.resources import Resource
 
-Action = Literal["status", "slow", "hang", "reset", "lose"]
+type Action = Literal["status", "slow", "hang", "reset", "lose"]
 ACTIONS = ("status", "slow", "hang", "reset", "lose")
 
 

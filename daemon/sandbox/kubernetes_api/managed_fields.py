@@ -13,7 +13,7 @@ from typing import Any
 from daemon.sandbox.kubernetes_api.errors import ApiError, JsonObject
 from daemon.sandbox.kubernetes_api.patches import json_equal
 
-Path = tuple[str, ...]
+type Path = tuple[str, ...]
 
 # Fields that the server sets have no manager.
 UNOWNED_METADATA = frozenset(
@@ -211,8 +211,8 @@ def apply_configuration(
     if conflicts and not force:
         raise _conflict(conflicts)
     after = copy.deepcopy(before)
-    kept = {path for one in others for path in owned_paths(one)}
-    for path in {path for one in own for path in owned_paths(one)} - set(configured) - kept:
+    kept = {*owned_paths(one) for one in others}
+    for path in {*owned_paths(one) for one in own} - set(configured) - kept:
         _remove(after, path)
     for path, value in configured.items():
         _set(after, path, copy.deepcopy(value))

@@ -6,7 +6,7 @@ from functools import cached_property
 
 from daemon.sandbox.kubernetes_api.errors import JsonObject, UnknownPathError, qualified
 
-ResourceKey = tuple[str, str]
+type ResourceKey = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True)

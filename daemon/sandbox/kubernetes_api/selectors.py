@@ -6,7 +6,7 @@ from typing import Any
 
 from daemon.sandbox.kubernetes_api.errors import JsonObject, bad_request
 
-Matcher = Callable[[JsonObject], bool]
+type Matcher = Callable[[JsonObject], bool]
 
 KEY = r"[A-Za-z0-9](?:[-A-Za-z0-9_./]*[A-Za-z0-9])?"
 SET_BASED = re.compile(rf"^({KEY})\s+(in|notin)\s+\(([^)]*)\)$")

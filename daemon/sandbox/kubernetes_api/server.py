@@ -246,7 +246,7 @@ def read_definitions(paths: Iterable[Path]) -> list[JsonObject]:
     files: list[Path] = []
     for path in paths:
         files += sorted(path.glob("*.yaml")) if path.is_dir() else [path]
-    documents = [document for file in files for document in json.loads(_read_as_json(file, file.stat().st_mtime_ns))]
+    documents = [*json.loads(_read_as_json(file, file.stat().st_mtime_ns)) for file in files]
     return [document for document in documents if document.get("kind") == "CustomResourceDefinition"]
 
 

@@ -10,8 +10,8 @@ import msgspec
 from daemon.sandbox.kubernetes_api.errors import JsonObject
 from daemon.sandbox.kubernetes_api.resources import ResourceKey
 
-Key = tuple[str, str]  # namespace ("" when cluster-scoped), name
-EventType = Literal["ADDED", "MODIFIED", "DELETED"]
+type Key = tuple[str, str]  # namespace ("" when cluster-scoped), name
+type EventType = Literal["ADDED", "MODIFIED", "DELETED"]
 
 # A new cluster has already written hundreds of objects when the first client connects.
 FIRST_REVISION = 200
@@ -53,7 +53,7 @@ class Change:
         return self.stored.revision
 
 
-Listener = Callable[[Change], None]
+type Listener = Callable[[Change], None]
 
 
 @dataclass

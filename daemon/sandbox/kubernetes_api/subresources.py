@@ -10,7 +10,7 @@ from daemon.sandbox.kubernetes_api.managed_fields import timestamp
 from daemon.sandbox.kubernetes_api.storage import StoredObject
 from daemon.sandbox.kubernetes_api.targets import TRUE, Target
 
-LogKey = tuple[str, str, str]  # namespace, pod, container
+type LogKey = tuple[str, str, str]  # namespace, pod, container
 CONTAINERS = ("containers", "initContainers", "ephemeralContainers")
 
 

@@ -14,7 +14,7 @@ from daemon.sandbox.kubernetes_api.selectors import Matcher
 from daemon.sandbox.kubernetes_api.storage import Change, Collection, Storage, StoredObject, encode
 from daemon.sandbox.kubernetes_api.targets import TRUE, Target
 
-Encoder = Callable[[bytes, StoredObject], bytes]
+type Encoder = Callable[[bytes, StoredObject], bytes]
 
 # The real server sends the last bookmark this long before the end of the watch, and none in a short watch.
 LAST_BOOKMARK_SECONDS = 2.0

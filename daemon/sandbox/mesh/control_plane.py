@@ -18,6 +18,7 @@ from daemon.sandbox.mesh.gateway_routes import UnsupportedRouteError, translate_
 from daemon.sandbox.mesh.gateway_status import RouteStatusWriter
 from daemon.sandbox.mesh.informer import Informer
 from daemon.sandbox.mesh.istio_routes import TranslationError, reachable_clusters, translate
+from daemon.util.parsing.json_types import MutableJson
 
 VIRTUAL_SERVICE = "VirtualService"
 HTTP_ROUTE = "HTTPRoute"
@@ -26,8 +27,6 @@ PATHS = {
     HTTP_ROUTE: "/apis/gateway.networking.k8s.io/v1/{namespace}httproutes",
 }
 MAX_APPLIED_STATES = 10_000
-
-Json = dict[str, Any]
 
 
 class DataPlane(Protocol):
@@ -71,7 +70,7 @@ class Mesh:
     failure: str | None = None
     _informers: dict[str, Informer] = field(default_factory=dict)
     _unapplied: list[str] = field(default_factory=list)
-    _active: tuple[Json, Swap] | None = None
+    _active: tuple[MutableJson, Swap] | None = None
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _changed: asyncio.Event = field(default_factory=asyncio.Event)
     _tasks: list[asyncio.Task[None]] = field(default_factory=list)
@@ -147,15 +146,15 @@ class Mesh:
             finally:
                 self._changed.set()
 
-    def _translate_routes(self, routes: Sequence[Mapping[str, Any]]) -> Json:
+    def _translate_routes(self, routes: Sequence[Mapping[str, Any]]) -> MutableJson:
         translated = translate(self._objects(VIRTUAL_SERVICE))
         hosts = translate_http_routes(routes, self.data_plane.clusters)
-        istio_hosts = {domain for host in translated["virtual_hosts"] for domain in host["domains"]}
+        istio_hosts = {*host["domains"] for host in translated["virtual_hosts"]}
         if duplicates := sorted(istio_hosts.intersection(host["name"] for host in hosts)):
             raise TranslationError(f"{', '.join(duplicates)}: both VirtualServices and HTTPRoutes have this host")
         return {**translated, "virtual_hosts": [*translated["virtual_hosts"], *hosts]}
 
-    async def _apply_routes(self, routes: Json, version: str) -> Swap:
+    async def _apply_routes(self, routes: MutableJson, version: str) -> Swap:
         """Update Envoy if its routes change. A new status or annotation, for example, does not change them."""
         if self._active is None or self._active[0] != routes:
             self._active = None  # after a failed update, the routes of Envoy are unknown

@@ -44,7 +44,7 @@ class Requests:
     """The requests that Envoy has sent to one cluster."""
 
     total: int = 0
-    by_code: Mapping[str, int] = field(default_factory=dict)
+    by_code: Mapping[str, int] = frozendict()
 
 
 def routes_file(routes: Mapping[str, Any], version: str) -> str:

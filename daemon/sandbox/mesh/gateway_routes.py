@@ -19,9 +19,9 @@ from daemon.sandbox.mesh.istio_routes import (
     creation_order,
     name_of,
 )
+from daemon.util.parsing.json_types import MutableJson
 
-Json = dict[str, Any]
-Hostname = tuple[int, int]
+type Hostname = tuple[int, int]
 """How specific a hostname is: its length without a wildcard (else 0), and its length."""
 
 EVERY_HOST = "*"
@@ -50,20 +50,16 @@ class _RouteEntry:
 
     hostnames: tuple[str, ...]
     position: tuple[Any, ...]
-    route: Json
+    route: MutableJson
 
 
-def translate_http_routes(routes: Iterable[Mapping[str, Any]], known: Collection[str]) -> list[Json]:
+def translate_http_routes(routes: Iterable[Mapping[str, Any]], known: Collection[str]) -> list[MutableJson]:
     """Return one virtual host per hostname of all `routes`. `known` are the existing clusters.
 
     Raises `UnsupportedRouteError` for the oldest route that cannot be translated.
     """
-    entries = [
-        entry
-        for order, route in enumerate(sorted(routes, key=creation_order))
-        for entry in _entries(route, order, known)
-    ]
-    domains = sorted({domain for entry in entries for domain in entry.hostnames})
+    entries = [*_entries(route, order, known) for order, route in enumerate(sorted(routes, key=creation_order))]
+    domains = sorted({*entry.hostnames for entry in entries})
     # Envoy uses only one virtual host per request, so each one also contains the routes of matching wildcard hostnames.
     return [{"name": domain, "domains": [domain], "routes": _routes_for_domain(domain, entries)} for domain in domains]
 
@@ -100,7 +96,7 @@ def _references(route: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
         yield from rule.get("backendRefs") or []
 
 
-def _routes_for_domain(domain: str, entries: Iterable[_RouteEntry]) -> list[Json]:
+def _routes_for_domain(domain: str, entries: Iterable[_RouteEntry]) -> list[MutableJson]:
     matching = [(found, entry) for entry in entries if (found := _specificity(entry.hostnames, domain)) is not None]
     matching.sort(key=lambda one: ((-one[0][0], -one[0][1]), one[1].position))
     return [entry.route for _, entry in matching]
@@ -145,7 +141,7 @@ def _translated(route: Mapping[str, Any], order: int, known: Collection[str]) ->
             yield _RouteEntry(hostnames, position, {"match": translate_match(match), **action})
 
 
-def _action(rule: Mapping[str, Any], namespace: str, known: Collection[str]) -> Json:
+def _action(rule: Mapping[str, Any], namespace: str, known: Collection[str]) -> MutableJson:
     if rule.get("sessionPersistence"):
         raise TranslationError("sessionPersistence is not translated")
     mirrors = [_mirror(mirror, namespace) for mirror in _mirrors(rule)]
@@ -160,7 +156,7 @@ def _action(rule: Mapping[str, Any], namespace: str, known: Collection[str]) -> 
     return {"route": {**action, "request_mirror_policies": copied} if copied else action}
 
 
-def _target(entries: Collection[Mapping[str, Any]], namespace: str, known: Collection[str]) -> Json | None:
+def _target(entries: Collection[Mapping[str, Any]], namespace: str, known: Collection[str]) -> MutableJson | None:
     """Return the clusters of a rule, or None if all requests get an error."""
     weights = [_weighted_cluster(_cluster(entry, namespace), _weight(entry), known) for entry in entries]
     active = [share for share in weights if share["weight"] > 0]
@@ -171,7 +167,7 @@ def _target(entries: Collection[Mapping[str, Any]], namespace: str, known: Colle
     return {"weighted_clusters": {"clusters": weights}}
 
 
-def _weighted_cluster(cluster: str, weight: int, known: Collection[str]) -> Json:
+def _weighted_cluster(cluster: str, weight: int, known: Collection[str]) -> MutableJson:
     if cluster in known:
         return {"name": cluster, "weight": weight}
     abort = {"http_status": 500, "percentage": {"numerator": 100}}
@@ -203,7 +199,7 @@ def _mirrors(holder: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
             raise TranslationError(f"filter {one.get('type')} is not translated")
 
 
-def _mirror(mirror: Mapping[str, Any], namespace: str) -> Json:
+def _mirror(mirror: Mapping[str, Any], namespace: str) -> MutableJson:
     fraction = mirror.get("fraction")
     if fraction:
         part = round(fraction["numerator"] * MILLION / fraction.get("denominator", 100))
@@ -224,7 +220,7 @@ def _timeout(duration: str) -> str:
     return f"{sum(int(number) * MILLISECONDS[unit] for number, unit in found) / 1000:.3f}s"
 
 
-Rank = tuple[int, ...]
+type Rank = tuple[int, ...]
 
 PATH_TYPES = ("Exact", "RegularExpression", "PathPrefix")
 """In the order of precedence. The API does not define the precedence of regular expressions."""
@@ -241,7 +237,7 @@ def rank(match: Mapping[str, Any]) -> Rank:
     return PATH_TYPES.index(kind), -len(value), not match.get("method"), -len(headers), -len(parameters)
 
 
-def translate_match(match: Mapping[str, Any]) -> Json:
+def translate_match(match: Mapping[str, Any]) -> MutableJson:
     """Translate one match of a rule. Raises TranslationError."""
     if unknown := sorted(set(match) - MATCH_FIELDS):
         raise TranslationError(f"match on {', '.join(unknown)} is not translated")
@@ -267,7 +263,7 @@ def _path_of(match: Mapping[str, Any]) -> tuple[str, str]:
     return kind, value
 
 
-def _path(kind: str, value: str) -> Json:
+def _path(kind: str, value: str) -> MutableJson:
     if kind == "Exact":
         return {"path": value}
     if kind == "RegularExpression":
@@ -292,7 +288,7 @@ def _first_by_name(listed: Sequence[Mapping[str, Any]], *, lower: bool = False) 
     return found
 
 
-def _value(match: Mapping[str, Any]) -> Json:
+def _value(match: Mapping[str, Any]) -> MutableJson:
     kind = match.get("type") or "Exact"
     value = match["value"]
     if kind == "Exact":

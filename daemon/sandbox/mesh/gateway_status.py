@@ -12,27 +12,29 @@ import aiohttp
 
 from daemon.sandbox.mesh.gateway_routes import UnsupportedRouteError, find_unresolved_backend, gateways
 from daemon.sandbox.mesh.istio_routes import name_of
+from daemon.util.parsing.json_types import MutableJson
 
-Json = dict[str, Any]
 CONTROLLER = "pullback.dev/sandbox-gateway"
 STATUS_PATH = "/apis/gateway.networking.k8s.io/v1/namespaces/{namespace}/httproutes/{name}/status"
 STALE_STATUS_CODES = (404, 409)
 """The object has changed or no longer exists. The watch returns its new state."""
 
 
-def accepted_parents(route: Mapping[str, Any], known: Collection[str], *, now: str) -> list[Json] | None:
+def accepted_parents(route: Mapping[str, Any], known: Collection[str], *, now: str) -> list[MutableJson] | None:
     """Return the new `status.parents` of a route that Envoy uses, or None if they do not change."""
     return _parents(route, ("True", "Accepted", ""), known, now)
 
 
-def rejected_parents(route: Mapping[str, Any], reason: str, known: Collection[str], *, now: str) -> list[Json] | None:
+def rejected_parents(
+    route: Mapping[str, Any], reason: str, known: Collection[str], *, now: str
+) -> list[MutableJson] | None:
     """Return the new `status.parents` of a route that cannot be translated, or None if they do not change."""
     return _parents(route, ("False", "UnsupportedValue", reason), known, now)
 
 
 def _parents(
     route: Mapping[str, Any], accepted: tuple[str, str, str], known: Collection[str], now: str
-) -> list[Json] | None:
+) -> list[MutableJson] | None:
     before = (route.get("status") or {}).get("parents") or []
     own = [one for one in before if one.get("controllerName") == CONTROLLER]
     problem = find_unresolved_backend(route, known)
@@ -41,7 +43,7 @@ def _parents(
     # The entries of other controllers do not change.
     parents = [one for one in before if one.get("controllerName") != CONTROLLER]
     for parent in gateways(route):
-        previous: list[Json] = next((one["conditions"] for one in own if one["parentRef"] == parent), [])
+        previous: list[MutableJson] = next((one["conditions"] for one in own if one["parentRef"] == parent), [])
         generation = route["metadata"].get("generation", 0)
         conditions = [
             _condition(kind, condition, generation=generation, previous=previous, now=now)
@@ -53,7 +55,7 @@ def _parents(
 
 def _condition(
     kind: str, condition: tuple[str, str, str], generation: int, previous: Iterable[Mapping[str, Any]], now: str
-) -> Json:
+) -> MutableJson:
     status, reason, message = condition
     transition_times = (one["lastTransitionTime"] for one in previous if (one["type"], one["status"]) == (kind, status))
     return {
@@ -84,7 +86,7 @@ class RouteStatusWriter:
             if name_of(route) == error.route:
                 await self._write(route, rejected_parents(route, error.reason, known, now=_now()))
 
-    async def _write(self, route: Mapping[str, Any], parents: list[Json] | None) -> None:
+    async def _write(self, route: Mapping[str, Any], parents: list[MutableJson] | None) -> None:
         if parents is None:
             return
         metadata = route["metadata"]

@@ -9,14 +9,15 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-Json = dict[str, Any]
+from daemon.util.parsing.json_types import MutableJson
+
 MILLIONTHS_PER_PERCENT = 10_000
 NOT_TRANSLATED = ("redirect", "directResponse", "rewrite")
 MATCHED = {"uri", "headers", "withoutHeaders", "queryParams", "method", "authority", "ignoreUriCase"}
 IGNORED_MATCH_FIELDS = {"name", "gateways", "port", "scheme", "statPrefix"}
 
 
-def translate(services: Iterable[Mapping[str, Any]], *, name: str = "app") -> Json:
+def translate(services: Iterable[Mapping[str, Any]], *, name: str = "app") -> MutableJson:
     """Return one RouteConfiguration for all `services`. A `TranslationError` contains the object and the reason.
 
     Several VirtualServices of one host are merged as Istio does for gateways: the oldest first, and routes that match
@@ -24,11 +25,11 @@ def translate(services: Iterable[Mapping[str, Any]], *, name: str = "app") -> Js
     """
     ordered = sorted(services, key=creation_order)
     by_name = {name_of(service): service for service in ordered}
-    hosts: dict[str, tuple[list[str], list[Json], list[Json]]] = {}
+    hosts: dict[str, tuple[list[str], list[MutableJson], list[MutableJson]]] = {}
     for service in ordered:
         namespace = service["metadata"].get("namespace", "default")
         try:
-            routes = [route for rule in flatten_rules(service, by_name) for route in _routes(rule, namespace)]
+            routes = [*_routes(rule, namespace) for rule in flatten_rules(service, by_name)]
         except TranslationError as error:
             raise TranslationError(f"VirtualService {name_of(service)}: {error}") from None
         # Routes after one that matches every request are unreachable, and must stay unreachable after the merge.
@@ -49,7 +50,7 @@ def translate(services: Iterable[Mapping[str, Any]], *, name: str = "app") -> Js
 
 def reachable_clusters(routes: Mapping[str, Any]) -> frozenset[str]:
     """Return the clusters that receive requests or mirrored requests."""
-    all_routes = (route for host in routes["virtual_hosts"] for route in host["routes"])
+    all_routes = (*host["routes"] for host in routes["virtual_hosts"])
     actions = [route["route"] for route in all_routes if "route" in route]  # Envoy itself responds on the other routes
     found = {action["cluster"] for action in actions if "cluster" in action}
     for action in actions:
@@ -78,7 +79,7 @@ def creation_order(service: Mapping[str, Any]) -> tuple[str, str]:
     return str(service["metadata"].get("creationTimestamp", "")), name_of(service)
 
 
-def _matches_every_request(route: Json) -> bool:
+def _matches_every_request(route: MutableJson) -> bool:
     return set(route["match"]) <= {"prefix", "case_sensitive"} and route["match"].get("prefix") == "/"
 
 
@@ -102,7 +103,7 @@ def _domains(host: str, namespace: str) -> list[str]:
     return [host]
 
 
-def _routes(rule: Mapping[str, Any], namespace: str) -> Iterator[Json]:
+def _routes(rule: Mapping[str, Any], namespace: str) -> Iterator[MutableJson]:
     """Yield one Envoy route for each match of a rule. A rule without matches selects every request."""
     unsupported = [field for field in NOT_TRANSLATED if field in rule]
     if unsupported:
@@ -112,18 +113,18 @@ def _routes(rule: Mapping[str, Any], namespace: str) -> Iterator[Json]:
         yield {"match": _match(match), "route": action}
 
 
-def _action(rule: Mapping[str, Any], namespace: str) -> Json:
+def _action(rule: Mapping[str, Any], namespace: str) -> MutableJson:
     action = {**_target(rule.get("route") or [], namespace), "timeout": str(rule.get("timeout", "0s"))}
     mirrors = [_mirror(mirror, namespace) for mirror in _mirrors(rule)]
     return {**action, "request_mirror_policies": mirrors} if mirrors else action
 
 
-def _target(route: Sequence[Mapping[str, Any]], namespace: str) -> Json:
+def _target(route: Sequence[Mapping[str, Any]], namespace: str) -> MutableJson:
     if not route:
         raise TranslationError("http rule has neither a route nor a delegate")
     if len(route) == 1:  # Istio ignores the weight of a single destination
         return {"cluster": cluster_name(route[0]["destination"], namespace)}
-    weighted_clusters: list[Json] = [
+    weighted_clusters: list[MutableJson] = [
         {"name": cluster_name(entry["destination"], namespace), "weight": int(entry.get("weight", 0))}
         for entry in route
     ]
@@ -141,7 +142,7 @@ def _mirrors(rule: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
     yield from rule.get("mirrors") or []
 
 
-def _mirror(mirror: Mapping[str, Any], namespace: str) -> Json:
+def _mirror(mirror: Mapping[str, Any], namespace: str) -> MutableJson:
     percent = float((mirror.get("percentage") or {"value": 100}).get("value", 0))
     share = {"numerator": round(percent * MILLIONTHS_PER_PERCENT), "denominator": "MILLION"}
     return {
@@ -150,7 +151,7 @@ def _mirror(mirror: Mapping[str, Any], namespace: str) -> Json:
     }
 
 
-def _match(match: Mapping[str, Any]) -> Json:
+def _match(match: Mapping[str, Any]) -> MutableJson:
     unknown = sorted(set(match) - MATCHED - IGNORED_MATCH_FIELDS)
     if unknown:
         raise TranslationError(f"match on {', '.join(unknown)} is not translated")
@@ -170,8 +171,8 @@ def _match(match: Mapping[str, Any]) -> Json:
     return translated
 
 
-def _path(uri: Mapping[str, str], ignore_case: bool) -> Json:
-    path: Json = {"prefix": "/"}
+def _path(uri: Mapping[str, str], ignore_case: bool) -> MutableJson:
+    path: MutableJson = {"prefix": "/"}
     if "exact" in uri:
         path = {"path": uri["exact"]}
     elif "prefix" in uri:
@@ -181,23 +182,23 @@ def _path(uri: Mapping[str, str], ignore_case: bool) -> Json:
     return {**path, "case_sensitive": False} if ignore_case else path
 
 
-def _string_match(match: Mapping[str, Any]) -> Json:
+def _string_match(match: Mapping[str, Any]) -> MutableJson:
     if "regex" in match:
         return {"safe_regex": {"regex": match["regex"]}}
     return {kind: match[kind] for kind in ("exact", "prefix") if kind in match}
 
 
-def _present_or(match: Mapping[str, Any], field: str) -> Json:
+def _present_or(match: Mapping[str, Any], field: str) -> MutableJson:
     """Return the string match, or a match on presence if there is no value."""
     string_match = _string_match(match)
     return {field: string_match} if string_match else {"present_match": True}
 
 
-def _header(name: str, match: Mapping[str, Any]) -> Json:
+def _header(name: str, match: Mapping[str, Any]) -> MutableJson:
     return {"name": name.lower(), **_present_or(match, "string_match")}
 
 
-def _missing_header(name: str, match: Mapping[str, Any]) -> Json:
+def _missing_header(name: str, match: Mapping[str, Any]) -> MutableJson:
     header = {**_header(name, match), "invert_match": True}
     if "string_match" in header:  # a request without the header matches, too
         header["treat_missing_header_as_empty"] = True
@@ -217,7 +218,7 @@ def name_of(service: Mapping[str, Any]) -> str:
     return f"{metadata.get('namespace', 'default')}/{metadata['name']}"
 
 
-def flatten_rules(service: Mapping[str, Any], by_name: Mapping[str, Mapping[str, Any]]) -> Iterator[Json]:
+def flatten_rules(service: Mapping[str, Any], by_name: Mapping[str, Mapping[str, Any]]) -> Iterator[MutableJson]:
     """Yield the http rules of `service` in order. The rules of a delegate replace the rule that refers to it.
 
     A delegate has no hosts and therefore yields no rules itself.
@@ -244,7 +245,7 @@ def _find(
     return found
 
 
-def _rules_of_delegate(root_rule: Mapping[str, Any], delegate: Mapping[str, Any]) -> Iterator[Json]:
+def _rules_of_delegate(root_rule: Mapping[str, Any], delegate: Mapping[str, Any]) -> Iterator[MutableJson]:
     inherited = {field: root_rule[field] for field in INHERITED if field in root_rule}
     for rule in delegate.get("spec", {}).get("http") or []:
         if rule.get("delegate"):
@@ -257,7 +258,7 @@ def _rules_of_delegate(root_rule: Mapping[str, Any], delegate: Mapping[str, Any]
         yield {**merged, "match": matches} if matches else merged
 
 
-def _merge_matches(root: list[Json], delegate: list[Json]) -> list[Json] | None:
+def _merge_matches(root: list[MutableJson], delegate: list[MutableJson]) -> list[MutableJson] | None:
     """Combine the matches of root and delegate. None means that the rule is unreachable."""
     if not root or not delegate:
         return root or delegate
@@ -265,7 +266,7 @@ def _merge_matches(root: list[Json], delegate: list[Json]) -> list[Json] | None:
     return [pair for pair in pairs if pair is not None] or None
 
 
-def _merge_match(root: Json, delegate: Json) -> Json | None:
+def _merge_match(root: MutableJson, delegate: MutableJson) -> MutableJson | None:
     merged = {**root, **delegate}
     for field in MERGED_BY_NAME:
         root_value = root.get(field) or {}

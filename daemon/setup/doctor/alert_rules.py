@@ -98,13 +98,13 @@ class AlertingRule:
 class Rules:
     alerts: tuple[AlertingRule, ...]
     recordings: Mapping[str, Expression]
-    recording_groups: Mapping[str, tuple[str, float | None]] = dataclasses.field(default_factory=dict)
+    recording_groups: Mapping[str, tuple[str, float | None]] = frozendict()
     """Group and interval of each recorded series. See ``AlertingRule.interval``."""
 
 
 def read_rules(documents: Sequence[Document]) -> Rules:
     """Recording rules first, because alerting rules use their labels."""
-    raw_rules = [one for document in documents for one in _iterate_rules(document)]
+    raw_rules = [*_iterate_rules(document) for document in documents]
     recordings: dict[str, Expression] = {}
     recorded_labels: dict[str, Labels] = {}
     groups: dict[str, tuple[str, float | None]] = {}

@@ -53,7 +53,7 @@ def examine_queries(context: DoctorContext) -> list[Finding]:
 
 
 def find_query_problems(context: DoctorContext) -> list[Finding]:
-    return [one for name, check in _promql_checks(context) for one in _find_problems(name, check, context)]
+    return [*_find_problems(name, check, context) for name, check in _promql_checks(context)]
 
 
 def _promql_checks(context: DoctorContext) -> list[tuple[str, Mapping[str, Any]]]:
@@ -166,7 +166,7 @@ async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
             return [not_checked("detection/gateways", where, _NO_ROUTE, RUN_IN_POD)]
         fix = f"correct namespace, labels, port and path; from outside the cluster run {RUN_IN_POD}"
         return [warn(id="detection/gateways", where=where, observed=problems[0], expected=expected, fix=fix)]
-    keys = {key for found in gateways.counters.values() for key in found}
+    keys = {*found for found in gateways.counters.values()}
     services = sum(not namespace or "/" not in name for namespace, name in keys)  # without the parts of a Service
     text = f"pods that can be read: {len(gateways.counters)}; Services that got requests: {services}"
     return [ok("detection/gateways", where, text)]

@@ -4,7 +4,7 @@ import asyncio
 import dataclasses
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, override
 
 from daemon.app.cluster_view import ClusterView, build_cluster_view, load_objects
 from daemon.app.dependencies import Dependencies
@@ -55,6 +55,7 @@ class Permission:
     purpose: str
     name: str = ""
 
+    @override
     def __str__(self) -> str:
         return f"{self.resource}.{self.group}".rstrip(".")
 

@@ -16,7 +16,7 @@ from daemon.util.parsing import strict_yaml
 from daemon.util.parsing.kubernetes_yaml import KubernetesLoader
 from daemon.util.parsing.lenient import at, field_text, mapping
 
-Path = tuple[str | int, ...]
+type Path = tuple[str | int, ...]
 """Keys and indexes that lead to a value of a document."""
 
 _FENCE = re.compile(r"^(?P<indent>[ \t]*)(?P<ticks>`{3,}|~{3,})[ \t]*(?P<language>[A-Za-z0-9_+-]*)")
@@ -31,7 +31,7 @@ class Document:
 
     source: str
     data: Any
-    lines: Mapping[Path, int] = dataclasses.field(default_factory=dict)
+    lines: Mapping[Path, int] = frozendict()
 
     @property
     def kind(self) -> str:

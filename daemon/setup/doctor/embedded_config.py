@@ -4,7 +4,7 @@ import base64
 import dataclasses
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, override
 
 from daemon.monitoring.alertmanager.alert_routing import format_matcher
 from daemon.setup.doctor import documents
@@ -22,6 +22,7 @@ class OperatorConfig(Document):
 
     original: Document = dataclasses.field(kw_only=True)
 
+    @override
     def locate(self, *path: str | int) -> str:
         own = ("route", *path[len(_ROUTE) :]) if path[: len(_ROUTE)] == _ROUTE else path
         fields = (re.sub("_(.)", lambda found: found[1].upper(), one) if isinstance(one, str) else one for one in own)

@@ -119,7 +119,7 @@ async def examine_cluster(
     context = dataclasses.replace(context, alertmanager_replicas=live.alertmanager_replicas, series=live.series)
     report = examine_documents([*live.documents, *state.documents], [], context, is_complete=True)
     groups = (permissions, state.findings, objects, live.findings, *others, measured, report.findings)
-    findings = protection.relax_budget([finding for group in groups for finding in group])
+    findings = protection.relax_budget([*group for group in groups])
     unselected = {canary.ref.namespace for canary in store.store.canaries()} - {namespace} if namespace else set()
     selected = (finding for finding in findings if not finding.is_in(unselected))
     return Report(tuple(selected), report.time_paths, is_brief=True)

@@ -48,7 +48,7 @@ class DoctorContext:
     """``gates.checks`` of the configuration."""
     is_given: Callable[[Canary], bool]
     """Whether polled alerts without a route count for a canary."""
-    external_labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    external_labels: Mapping[str, str] = frozendict()
     """Labels that Prometheus adds to all alerts."""
     canary_namespaces: tuple[str, ...] = ()
     alertmanager_replicas: int = 0
@@ -56,7 +56,7 @@ class DoctorContext:
     polled: tuple[Matcher, ...] = ()
     """``alert_polling.match``, if Pullback polls."""
     poll_interval: float = 0.0
-    series: Mapping[str, Sequence[Mapping[str, str]]] = dataclasses.field(default_factory=dict)
+    series: Mapping[str, Sequence[Mapping[str, str]]] = frozendict()
     """The labels of the results that Prometheus has for the query of a rule. Empty without a cluster."""
 
     def is_polled(self, labels: Mapping[str, str]) -> bool:

@@ -41,7 +41,7 @@ async def examine_cluster(
         found += (_examine_selector(canary, one) for one in selectors)
         return list(filter(None, (*found, _examine_replicas(canary, replicas), _examine_pause(pause))))
 
-    return [one for found in await asyncio.gather(*map(examine, canaries)) for one in found]
+    return [*found for found in await asyncio.gather(*map(examine, canaries))]
 
 
 def examine_files(store: DocumentStore, documents: Sequence[Document]) -> Iterator[Finding]:

@@ -13,6 +13,7 @@ from daemon.model.resources import PODS, Resource
 from daemon.settings import Settings
 from daemon.setup.doctor.examination import Finding, warn
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, sequence, string_map
 
 _POLICIES = Resource("security.istio.io", "v1beta1", "peerauthentications", "PeerAuthentication")
@@ -21,11 +22,9 @@ _OWN_PORT = 8080
 _JOIN = r"add Pullback to the mesh: upgrade its chart with --set-string 'podLabels.sidecar\.istio\.io/inject=true'"
 _ADMIT = "upgrade the chart of Pullback with --set istio.admitPlaintext=true"
 
-Json = Mapping[str, Any]
-
 
 def is_in_mesh(pod: Json) -> bool:
-    containers = (one for field in ("containers", "initContainers") for one in sequence(at(pod, "spec", field)))
+    containers = (*sequence(at(pod, "spec", field)) for field in ("containers", "initContainers"))
     is_ambient = at(pod, "metadata", "annotations", "ambient.istio.io/redirection") == "enabled"
     return is_ambient or any(at(one, "name") == "istio-proxy" for one in containers)
 
@@ -100,7 +99,7 @@ async def _find_targets(
         checks = (settings.gates.checks.get(name, {}) for name in (*profile.pre_rollout, *profile.rollout))
         is_called = any(one.get("kind") == "http" and "$" in one.get("url", "$canary_service") for one in checks)
         if is_called and workload and (pod := await _find_pod(client, workload.namespace, workload.selector)):
-            ports = (port for one in sequence(at(pod, "spec", "containers")) for port in sequence(at(one, "ports")))
+            ports = (*sequence(at(one, "ports")) for one in sequence(at(pod, "spec", "containers")))
             yield f"{canary.ref} for its http check", pod, at(next(ports, None), "containerPort") or 0
 
 

@@ -86,7 +86,7 @@ class RuleEffects:
                 by_series.append((rule, deciding, self._list_alerts(effect)))
             else:
                 effects.append(effect)
-        self._try_canaries([*effects, *(alert for _, _, alerts in by_series for alert in alerts)])
+        self._try_canaries([*effects, *(*alerts for _, _, alerts in by_series)])
         findings = [*filter(None, map(self._find_problem, effects)), *self._list_results(effects)]
         undecided = {}
         for rule, deciding, alerts in by_series:
@@ -280,7 +280,7 @@ def _join(refs: Iterable[CanaryRef]) -> str:
 
 def _list_stated(rule: AlertingRule, labels: Mapping[str, str]) -> list[tuple[str, str]]:
     """The labels of the alert, and those of the matchers of its expression."""
-    matchers = (one for selector in rule.find_selectors({}) for one in selector.matchers)
+    matchers = (*selector.matchers for selector in rule.find_selectors({}))
     return [*labels.items(), *((one.label, one.value) for one in matchers)]
 
 

@@ -15,7 +15,7 @@ from daemon.setup.doctor.alert_rules import AlertingRule
 from daemon.util import errors
 from daemon.util.parsing.lenient import at, sequence, string_map
 
-Series = Mapping[str, Sequence[Mapping[str, str]]]
+type Series = Mapping[str, Sequence[Mapping[str, str]]]
 """The labels of the results, by the query of their rule."""
 
 _PAST = "[6h:10m]"

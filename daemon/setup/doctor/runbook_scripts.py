@@ -17,11 +17,7 @@ _CONTENT_TYPE = re.compile(r"content-type", re.IGNORECASE)
 
 
 def examine(script: Script) -> list[Finding]:
-    return [
-        finding
-        for line, command in split_commands(script)
-        for finding in _examine_command(f"{script.source}:{line}", command)
-    ]
+    return [*_examine_command(f"{script.source}:{line}", command) for line, command in split_commands(script)]
 
 
 def find_weight_command(script: Script) -> str:

@@ -7,7 +7,7 @@ does.
 import asyncio
 import dataclasses
 import datetime
-from typing import Any
+from typing import override
 
 from daemon.cluster.policy import discovery
 from daemon.kubernetes.client import KubernetesClient
@@ -20,6 +20,7 @@ from daemon.traffic.ownership import USER
 from daemon.traffic.routing.backends import STABLE_ANNOTATION
 from daemon.util import errors
 from daemon.util.parsing import formats
+from daemon.util.parsing.json_types import MutableJson
 from daemon.util.parsing.lenient import at, field_text, mapping
 
 NAME = routes.NAME
@@ -37,8 +38,6 @@ _PROMOTED_REVISION = "none"
 _MAX_DELETE_ATTEMPTS = 4
 _RETRY_SECONDS = 0.5
 
-Json = dict[str, Any]
-
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class DrillObject:
@@ -50,6 +49,7 @@ class DrillObject:
     identity: str
     expires_at: datetime.datetime | None
 
+    @override
     def __str__(self) -> str:
         return f"{self.resource.kind} {self.name}"
 
@@ -206,7 +206,7 @@ class TestCanary:
             return False
         return True
 
-    async def _create(self, resource: Resource, document: Json) -> Json:
+    async def _create(self, resource: Resource, document: MutableJson) -> MutableJson:
         try:
             return await self._client.create(USER, resource, self._namespace, document)
         except errors.AlreadyExists:
@@ -230,7 +230,7 @@ class TestCanary:
 # -- documents
 
 
-def build_canary(namespace: str, identity: str, expires_at: str, route_kind: str) -> Json:
+def build_canary(namespace: str, identity: str, expires_at: str, route_kind: str) -> MutableJson:
     return {
         "apiVersion": CANARIES.api_version,
         "kind": CANARIES.kind,
@@ -245,7 +245,7 @@ def build_canary(namespace: str, identity: str, expires_at: str, route_kind: str
     }
 
 
-def build_canary_status(phase: str, revision: str, now: datetime.datetime) -> Json:
+def build_canary_status(phase: str, revision: str, now: datetime.datetime) -> MutableJson:
     """The status in the form that Flagger writes."""
     time = now.astimezone(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     condition = {
@@ -269,7 +269,7 @@ def build_canary_status(phase: str, revision: str, now: datetime.datetime) -> Js
     }
 
 
-def build_deployment(namespace: str, identity: str) -> Json:
+def build_deployment(namespace: str, identity: str) -> MutableJson:
     """Without pods. The pod template is always the same, so all drills share one CanaryRevision."""
     selector = {"app": NAME}
     security = {
@@ -293,7 +293,7 @@ def build_deployment(namespace: str, identity: str) -> Json:
     }
 
 
-def build_route(namespace: str, identity: str, resource: Resource) -> Json:
+def build_route(namespace: str, identity: str, resource: Resource) -> MutableJson:
     """For a host name that cannot exist (RFC 2606)."""
     kind = routes.KINDS[resource.kind]
     return {
@@ -304,7 +304,7 @@ def build_route(namespace: str, identity: str, resource: Resource) -> Json:
     }
 
 
-def _metadata(namespace: str, identity: str, **annotations: str) -> Json:
+def _metadata(namespace: str, identity: str, **annotations: str) -> MutableJson:
     labels = {LABEL: "true", "app.kubernetes.io/managed-by": "pullback"}
     return {
         "namespace": namespace,

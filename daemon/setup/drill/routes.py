@@ -1,9 +1,10 @@
 """The route of the test canary, for each kind that a cluster can have. No request can reach it."""
 
 from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from daemon.traffic.routing.kinds import ROUTE_KINDS
+from daemon.util.parsing.json_types import MutableJson
 
 NAME = "pullback-drill"
 WEIGHT = 50
@@ -12,37 +13,35 @@ CANARY = f"{NAME}-canary"
 _WEIGHTS = {STABLE: 100 - WEIGHT, CANARY: WEIGHT}
 _NGINX = "nginx.ingress.kubernetes.io/canary"
 
-Json = dict[str, Any]
-
 
 class DrillRoute(NamedTuple):
     """``build_spec`` gets a host name. ``read_weight`` gets the object, and returns the canary's percentage."""
 
     flagger_provider: str
-    build_spec: Callable[[str], Json]
-    read_weight: Callable[[Json], float]
+    build_spec: Callable[[str], MutableJson]
+    read_weight: Callable[[MutableJson], float]
     annotations: Mapping[str, str] = {}
 
 
-def _build_backends() -> list[Json]:
+def _build_backends() -> list[MutableJson]:
     return [{"name": name, "port": 80, "weight": weight} for name, weight in _WEIGHTS.items()]
 
 
-def _read_backends(backends: list[Json], default: int = 1) -> float:
+def _read_backends(backends: list[MutableJson], default: int = 1) -> float:
     return float(sum(one.get("weight", default) for one in backends if one["name"] == CANARY))
 
 
-def _build_istio(host: str) -> Json:
+def _build_istio(host: str) -> MutableJson:
     route = [{"destination": {"host": name}, "weight": weight} for name, weight in _WEIGHTS.items()]
     return {"hosts": [host], "exportTo": ["."], "http": [{"route": route}]}
 
 
-def _read_istio(document: Json) -> float:
+def _read_istio(document: MutableJson) -> float:
     route = document["spec"]["http"][0]["route"]
     return float(sum(one.get("weight", 100) for one in route if one["destination"]["host"] == CANARY))
 
 
-def _build_ingress(host: str) -> Json:
+def _build_ingress(host: str) -> MutableJson:
     """No controller has this class, so none creates a load balancer for it."""
     path = {"path": "/", "pathType": "Prefix", "backend": {"service": {"name": CANARY, "port": {"number": 80}}}}
     return {"ingressClassName": NAME, "rules": [{"host": host, "http": {"paths": [path]}}]}
@@ -72,5 +71,5 @@ KINDS = {
         {_NGINX: "true", f"{_NGINX}-weight": str(WEIGHT)},
     ),
 }
-RESOURCES = tuple(resource for kind in KINDS for resource in ROUTE_KINDS[kind].resources)
+RESOURCES = tuple(*ROUTE_KINDS[kind].resources for kind in KINDS)
 """In the order of preference, which the chart's Role for drills repeats."""

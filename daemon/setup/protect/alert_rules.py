@@ -87,7 +87,7 @@ class RulePlanner:
             is_chosen = "latency_ratio" in settings.gates.profile_of(self.canary).rules.model_fields_set
             rules.append(alert_rules.share(description, options, callers=callers, bounds_latency=not is_chosen))
         if counted:
-            stable = " or ".join(selector for one in counted for selector in one.select(stable=True))
+            stable = " or ".join(*one.select(stable=True) for one in counted)
             intervals = [one for _, one in await self._query(discovery.select_scrape_seconds(stable)) if one < 3600]
             rules.append(
                 gateway_rules.share(self.canary.ref.name, counted, max(intervals, default=_SCRAPE_SECONDS), options)

@@ -16,7 +16,7 @@ from daemon.util import errors
 def list_prepared(store: Store) -> Iterator[CanaryRef]:
     """The route objects whose names for their backends show that a canary will come."""
     canaries = list(store.canaries())
-    yield from (name for canary in canaries if not _is_established(canary) for name in canary.names)
+    yield from (*canary.names for canary in canaries if not _is_established(canary))
     taken = {backend.key for canary in filter(_is_established, canaries) for backend in canary.backends.stable}
     for route in store.all_routes():
         backends = set(used_backends(route.rules))

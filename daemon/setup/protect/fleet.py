@@ -49,7 +49,7 @@ class Fleet:
     plans: list[CanaryPlan] = dataclasses.field(default_factory=list, init=False)
     unloaded_groups: shared_rules.Groups = dataclasses.field(default_factory=list, init=False)
     """Rules that a person must load into Prometheus."""
-    probe_labels: Mapping[str, str] = dataclasses.field(default_factory=dict, init=False)
+    probe_labels: Mapping[str, str] = dataclasses.field(default=frozendict(), init=False)
     """Of the test alert, which is about the first of ``possible``."""
     is_probe_silenced: bool = dataclasses.field(default=True, init=False)
     changes_rules: bool = dataclasses.field(default=False, init=False)
@@ -76,7 +76,7 @@ class Fleet:
         search = GatewaySearch(installation.client, installation.settings, "")
         for one in self.possible:
             await one.find_gateways(self.store, search)
-        planned += await access.plan(installation, [gateway for one in self.possible for gateway in one.added_gateways])
+        planned += await access.plan(installation, [*one.added_gateways for one in self.possible])
         planned += await self._plan_monitoring()
         planned += await self._plan_connections()
         planned += await self._plan_rule_objects()
@@ -96,7 +96,7 @@ class Fleet:
             one.canary.ref.name: one.rules or () for one in self.possible if one.canary.ref.namespace == namespace
         }
         sets = shared_rules.arrange({}, wanted)
-        return [group for key, rules in sets.items() for group in rules.render(f"{namespace}-{key}")]
+        return [*rules.render(f"{namespace}-{key}") for key, rules in sets.items()]
 
     async def mark(self) -> None:
         """Notes which canaries need the additions."""
@@ -110,7 +110,7 @@ class Fleet:
             async with limit:
                 return await plan(one)
 
-        return [change for planned in await asyncio.gather(*map(run, self.possible)) for change in planned]
+        return [*planned for planned in await asyncio.gather(*map(run, self.possible))]
 
     async def _find_counter(self, subject: CanaryPlan) -> list[Change]:
         """The change of the settings has the result."""
@@ -125,9 +125,7 @@ class Fleet:
             return []
         try:
             operator = self._operator = await Operator.find(self.installation, prometheus.namespace)
-            labels = await cluster_labels.find(
-                prometheus, operator, [pod for one in self.possible for pod in one.pods[:1]]
-            )
+            labels = await cluster_labels.find(prometheus, operator, [*one.pods[:1] for one in self.possible])
             self._wanted = await self._find_settings(*labels)
             planned += await self.installation.plan_egress(*filter(None, (self.alertmanager, prometheus)))
             if self.alertmanager is not None:
@@ -204,7 +202,7 @@ class Fleet:
 
     async def _plan_settings(self, unused_gateways: Set[str]) -> list[Change]:
         installation = self.installation
-        added = [gateway for one in self.possible for gateway in one.added_gateways]
+        added = [*one.added_gateways for one in self.possible]
         purposes = list(dict.fromkeys(f"read the metrics of {one}" for one in added))
         purposes += [
             f"count requests by {one.name} and its label {one.status_label}" for one in self._counters.values()

@@ -9,7 +9,7 @@ import dataclasses
 import datetime
 import hashlib
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, override
 
 import yaml
 
@@ -38,7 +38,7 @@ _ATTEMPTS = 100
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 NETWORK_POLICIES = Resource("networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy")
 
-Edit = Callable[[Mapping[str, Any]], Mapping[str, Any]]
+type Edit = Callable[[Mapping[str, Any]], Mapping[str, Any]]
 """From the present discovered settings to the wanted ones."""
 
 
@@ -56,6 +56,7 @@ class Installation:
         self.has_metrics_by_hand = [entry.name for entry in settings.detection.metrics] != found
         """The values of the chart set ``detection.metrics``. That list replaces the discovered one."""
 
+    @override
     def __str__(self) -> str:
         return f"{self.namespace}/{self.name}"
 
@@ -84,7 +85,7 @@ class Installation:
 
     def gateways_of(self, refs: Iterable[CanaryRef]) -> set[str]:
         """The keys of the gateways that these canaries were marked with."""
-        return {key for one in refs for key in self._data.get(_name_mark(one), "").split()}
+        return {*self._data.get(_name_mark(one), "").split() for one in refs}
 
     async def mark(self, refs: set[CanaryRef], *, is_protected: bool) -> None:
         await self.write_marks(dict.fromkeys(refs, () if is_protected else None))

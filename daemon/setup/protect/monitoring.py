@@ -6,7 +6,7 @@ import ipaddress
 import json
 import re
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Collection, Mapping, Sequence
-from typing import Any
+from typing import Any, override
 
 import aiohttp
 import yarl
@@ -40,7 +40,7 @@ _MAX_BYTES = 64 * 1024 * 1024
 _MAX_VALUES = 5_000_000
 """About what so many bytes of series have."""
 
-Service = Mapping[str, Any]
+type Service = Mapping[str, Any]
 
 
 def find_url(program: str, services: Sequence[Service], preferred_namespace: str = "") -> str:
@@ -72,7 +72,7 @@ def _find_port(ports_by_name: Mapping[str, set[int]], service: Service) -> int |
     metadata = service["metadata"]
     labels = {**mapping(metadata.get("labels")), **mapping(service["spec"].get("selector"))}
     names = " ".join((metadata["name"], *(labels.get(one, "") for one in _NAME_LABELS)))
-    usual = {port for name, ports in ports_by_name.items() if name in names for port in ports}
+    usual = {*ports for name, ports in ports_by_name.items() if name in names}
     ports = sequence(service["spec"].get("ports"))
     return next((one["port"] for one in ports if usual & {one["port"], one.get("targetPort")}), None)
 
@@ -151,6 +151,7 @@ class Endpoint:
             one.access = self.access
         return replicas if pods[1:] else [self]
 
+    @override
     def __str__(self) -> str:
         return str(self.url.with_user(None))
 

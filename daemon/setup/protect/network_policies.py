@@ -19,7 +19,7 @@ _APPLICATION_LABELS = ("app", "name", "app.kubernetes.io/name")
 _AMBIENT = "ambient.istio.io/redirection"
 _TUNNEL_PORT = 15008
 
-Document = Mapping[str, Any]
+type Document = Mapping[str, Any]
 
 
 class Caller(NamedTuple):
@@ -85,7 +85,7 @@ def find_blocking(
             if "Ingress" in (at(one, "spec", "policyTypes") or ["Ingress"])
             and selects(at(one, "spec", "podSelector"), labels)
         ]
-        rules = (rule for one in isolating for rule in sequence(at(one, "spec", "ingress")))
+        rules = (*sequence(at(one, "spec", "ingress")) for one in isolating)
         if any(_has_port(one, target) and _has_caller(one, caller, namespace_labels, target) for one in rules):
             continue
         if others := [one for one in isolating if not at(one, "metadata", "labels", ADDED_FOR)]:
@@ -97,7 +97,7 @@ def find_blocking(
 
 
 def _has_port(rule: Document, target: Target) -> bool:
-    containers = (one for field in ("containers", "initContainers") for one in sequence(at(target.pod, "spec", field)))
+    containers = (*sequence(at(target.pod, "spec", field)) for field in ("containers", "initContainers"))
     named = {port.get("name"): port.get("containerPort") for one in containers for port in sequence(one.get("ports"))}
     for one in rule.get("ports") or [{}]:
         first = one.get("port", target.port)

@@ -25,7 +25,7 @@ _MEMBERS = "pullback.dev/canaries"
 _ATTEMPTS = 100
 _SHOWN_NAMES = 3
 
-Document = Mapping[str, Any]
+type Document = Mapping[str, Any]
 
 
 def read_members(document: Document) -> set[CanaryRef]:
@@ -49,7 +49,7 @@ class RuleObjects:
     daemon: str
     namespace: str
     place: str
-    labels: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    labels: Mapping[str, str] = frozendict()
     owners: changes.Owners = ()
 
     async def plan(self, wanted: Mapping[str, Sequence[Membership]]) -> list[Change]:

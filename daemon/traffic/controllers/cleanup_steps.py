@@ -109,7 +109,7 @@ class EmptyReplicaSet:
     pods: Workload
 
 
-CleanupStep = (
+type CleanupStep = (
     Wait | RecordCleanup | Borrow | GiveBack | PauseAutoscalers | ResumeAutoscalers | ScaleCanaryToZero
     | RestoreReplicas | EmptyReplicaSet
 )  # fmt: skip

@@ -16,7 +16,7 @@ from daemon.model.steps import Borrow, GiveBack
 SHORT_DEADLINE_SECONDS = DEADLINE.value
 """With this deadline, Flagger fails a canary without ready pods at its next reconcile."""
 
-DeadlineStep = Borrow | GiveBack | DeadlineOverride
+type DeadlineStep = Borrow | GiveBack | DeadlineOverride
 """A write to the canary, or the new state of the override for the record."""
 
 

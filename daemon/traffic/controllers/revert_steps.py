@@ -37,7 +37,7 @@ class Failed:
     detail: str
 
 
-RevertStep = SkipAnalysis | RestoreAnalysis | PromoteFully | Wait | Finished | Failed
+type RevertStep = SkipAnalysis | RestoreAnalysis | PromoteFully | Wait | Finished | Failed
 
 STALLED_AFTER = datetime.timedelta(seconds=30)
 """In this time, Flagger observes a new pod template and calls the confirm-rollout webhooks more than once."""

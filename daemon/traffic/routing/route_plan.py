@@ -76,7 +76,7 @@ class RestoreField:
     original: OriginalValue
 
 
-Edit = SetWeight | ReplaceBackend | RemoveMirror | CloseRule | RestoreBackend | RestoreField
+type Edit = SetWeight | ReplaceBackend | RemoveMirror | CloseRule | RestoreBackend | RestoreField
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from typing import Any
 type Update[Key: Hashable] = Callable[[Key], Iterator[object] | None]
 """A long update is a generator. Other changes can happen at each ``yield``."""
 
-END_SLICE = object()
+END_SLICE = sentinel("END_SLICE")
 """An update yields this before a long step, so that the step gets its own iteration of the event loop."""
 
 _IMMEDIATE_SECONDS = 0.01

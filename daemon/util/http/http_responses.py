@@ -72,7 +72,7 @@ def hide(text: str, secrets: Collection[str]) -> str:
     return text
 
 
-ChunkFilter = Callable[[AsyncIterable[bytes]], AsyncIterable[bytes]]
+type ChunkFilter = Callable[[AsyncIterable[bytes]], AsyncIterable[bytes]]
 
 
 async def read_body(response: aiohttp.ClientResponse, max_bytes: int, keep: ChunkFilter = aiter) -> tuple[bytes, bool]:

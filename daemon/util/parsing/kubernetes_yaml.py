@@ -1,6 +1,6 @@
 """Reads YAML as ``kubectl`` and Helm do, where PyYAML is stricter or knows more types than JSON has."""
 
-from typing import Any
+from typing import Any, override
 
 import yaml
 
@@ -17,21 +17,26 @@ class KubernetesLoader(StrictLoader):
         super().__init__("")
         self._parser: Any = yaml.CSafeLoader(text)
 
+    @override
     def check_event(self, *choices: Any) -> Any:
         return self._parser.check_event(*choices)
 
+    @override
     def peek_event(self) -> Any:
         return self._parser.peek_event()
 
+    @override
     def get_event(self) -> Any:
         return self._parser.get_event()
 
+    @override
     def compose_node(self, parent: Any, index: Any) -> Any:
         event = self.peek_event()
         if not isinstance(event, yaml.AliasEvent):
             self.anchors.pop(event.anchor, None)
         return super().compose_node(parent, index)
 
+    @override
     def resolve(self, kind: Any, value: Any, implicit: Any) -> Any:
         if kind is yaml.ScalarNode and ":" in value:
             return self.DEFAULT_SCALAR_TAG

@@ -3,6 +3,7 @@
 import dataclasses
 import re
 from collections.abc import Mapping
+from typing import override
 
 from daemon.util.parsing.patterns import Pattern
 
@@ -47,6 +48,7 @@ class Matcher:
             return self.pattern.matches(actual) is (self.operator == "=~")
         return (actual == self.value) is (self.operator == "=")
 
+    @override
     def __str__(self) -> str:
         label = self.label if re.fullmatch(_NAME, self.label) else f'"{self.label}"'
         return f'{label}{self.operator}"{self.value}"'

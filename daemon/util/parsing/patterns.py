@@ -5,6 +5,7 @@ pattern can still need megabytes to compile, so patterns that others than the ad
 """
 
 import re
+from typing import override
 
 import re2
 
@@ -73,12 +74,15 @@ class Pattern:
                 end = stop
         return b"".join([*parts, raw[end:]]).decode() if parts else text
 
+    @override
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Pattern) and other.text == self.text
 
+    @override
     def __hash__(self) -> int:
         return hash(self.text)
 
+    @override
     def __repr__(self) -> str:
         return f"Pattern({self.text!r})"
 

@@ -4,7 +4,7 @@ PyYAML keeps the last of two equal keys and drops the first without a warning. I
 setting off, so it is an error here, as in ``kubectl`` and in YAML 1.2.
 """
 
-from typing import Any, cast
+from typing import Any, cast, override
 
 import yaml
 
@@ -31,6 +31,7 @@ class StrictLoader(yaml.SafeLoader):
         self._sizes: dict[yaml.Node | None, int] = {}
         """The number of values in each complete node, with expanded aliases."""
 
+    @override
     def compose_node(self, parent: Any, index: Any) -> Any:
         event = self.peek_event()  # type: ignore[no-untyped-call]
         before = self._written + self._aliased
@@ -45,6 +46,7 @@ class StrictLoader(yaml.SafeLoader):
             raise yaml.MarkedYAMLError(problem=problem, problem_mark=cast("yaml.Mark", event.start_mark))
         return node
 
+    @override
     def compose_mapping_node(self, anchor: Any) -> Any:
         node = super().compose_mapping_node(anchor)
         first_lines: dict[str, int] = {}

@@ -6,7 +6,7 @@ PyYAML quotes only what it would itself read as another type. kubectl, Helm and 
 
 import re
 from collections.abc import Iterable
-from typing import Any
+from typing import Any, override
 
 import yaml
 
@@ -23,9 +23,11 @@ for _type, _pattern, _first in (
     ("timestamp", _DATE, "0123456789"),
 ):
     Dumper.add_implicit_resolver(f"tag:yaml.org,2002:{_type}", re.compile(_pattern), list(_first))
+Dumper.add_representer(frozendict, Dumper.represent_dict)
 
 
 class _BlockDumper(Dumper):
+    @override
     def represent_scalar(self, tag: str, value: Any, style: str | None = None) -> yaml.ScalarNode:
         return super().represent_scalar(tag, value, "|" if "\n" in value else style)
 

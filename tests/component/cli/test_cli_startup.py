@@ -35,13 +35,20 @@ except SystemExit:
 
 def test_the_kubernetes_client_is_imported_without_its_model_classes() -> None:
     code = """
-import sys
+import asyncio, sys
 from daemon.kubernetes.transport import library
-assert not [name for name in sys.modules if name.startswith("kubernetes_asyncio")]
+async def connect():
+    configuration = library.Configuration()
+    cluster = {"name": "a", "cluster": {"server": "http://127.0.0.1:1"}}
+    document = {"current-context": "a", "clusters": [cluster], "contexts": [{"name": "a", "context": {"cluster": "a"}}]}
+    await library.load_kube_config_from_dict(document, client_configuration=configuration)
+    await library.ApiClient(configuration).close()
+asyncio.run(connect())
+print([name for name in sys.modules if name.startswith("kubernetes_asyncio.client.models.")], sys.get_lazy_imports())
 import kubernetes_asyncio
-print(kubernetes_asyncio.client.V1Pod.__name__, library.config.load_kube_config.__name__)
+print(kubernetes_asyncio.client.V1Pod.__name__)
 """
-    assert run_python(code) == "V1Pod load_kube_config\n"
+    assert run_python(code) == "[] normal\nV1Pod\n"
 
 
 def test_urllib3_is_loaded_for_basic_authentication_only() -> None:

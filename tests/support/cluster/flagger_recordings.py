@@ -4,7 +4,7 @@ import json
 from dataclasses import dataclass
 from pathlib import Path
 
-from daemon.sandbox.flagger.api_client import Json
+from daemon.util.parsing.json_types import MutableJson
 
 RECORDINGS = Path(__file__).parents[2] / "data/flagger"
 NAME = "podinfo"
@@ -37,7 +37,7 @@ class Step:
 class Recording:
     """A recording: the settings of its canary, and its steps."""
 
-    settings: Json
+    settings: MutableJson
     steps: tuple[Step, ...]
 
     @classmethod
@@ -62,9 +62,9 @@ class Recording:
         return [line for step in self.steps for line in (step.text, *step.lines)]
 
 
-def canary_body(namespace: str, hooks_url: str, settings: Json) -> Json:
+def canary_body(namespace: str, hooks_url: str, settings: MutableJson) -> MutableJson:
     """Return the Canary of the recordings."""
-    hooks: list[Json] = [
+    hooks: list[MutableJson] = [
         {
             "name": f"hook-{kind}",
             "type": kind,
@@ -90,7 +90,7 @@ def canary_body(namespace: str, hooks_url: str, settings: Json) -> Json:
     }
 
 
-def deployment_body(namespace: str, settings: Json) -> Json:
+def deployment_body(namespace: str, settings: MutableJson) -> MutableJson:
     container = {"name": NAME, "image": f"{NAME}:1", "ports": [{"name": "http", "containerPort": 9898}]}
     return {
         "apiVersion": "apps/v1",

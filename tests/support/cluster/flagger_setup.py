@@ -15,7 +15,7 @@ from typing import Any
 from aiohttp import web
 
 from daemon.sandbox.flagger import Flagger, Timeline
-from daemon.sandbox.flagger.api_client import ApiClient, Json, deployment_path, object_path, resource_version
+from daemon.sandbox.flagger.api_client import ApiClient, deployment_path, object_path, resource_version
 from daemon.sandbox.flagger.canary import canary_path
 from daemon.sandbox.flagger.timeline import (
     DEPLOYMENT,
@@ -25,6 +25,7 @@ from daemon.sandbox.flagger.timeline import (
     virtual_service_text,
 )
 from daemon.sandbox.kubelet import FakeKubelet
+from daemon.util.parsing.json_types import MutableJson
 from tests.support.cluster.api import Cluster
 from tests.support.cluster.flagger_recordings import NAME, Recording, Step, canary_body, deployment_body
 
@@ -92,17 +93,17 @@ class Simulator:
     def key(self) -> str:
         return f"{self.namespace}/{NAME}"
 
-    async def canary(self) -> Json:
+    async def canary(self) -> MutableJson:
         return await self.api.get(canary_path(self.namespace, NAME))
 
-    async def routes(self) -> Json:
+    async def routes(self) -> MutableJson:
         return await self.api.get(self._routes)
 
     async def weights(self) -> list[int]:
         found = await self.routes()
         return [int(destination["weight"]) for destination in found["spec"]["http"][0]["route"]]
 
-    async def target(self, name: str = NAME) -> Json:
+    async def target(self, name: str = NAME) -> MutableJson:
         return await self.api.get(deployment_path(self.namespace, name))
 
     @property
@@ -204,14 +205,14 @@ class Simulator:
         http[0]["route"][0]["weight"], http[0]["route"][1]["weight"] = primary, canary
         await self._merge_routes({"spec": {"http": http}})
 
-    async def edit_canary(self, spec: Json) -> None:
+    async def edit_canary(self, spec: MutableJson) -> None:
         await self.api.merge(canary_path(self.namespace, NAME), {"spec": spec})
 
-    async def _merge_routes(self, change: Json) -> None:
+    async def _merge_routes(self, change: MutableJson) -> None:
         stored = await self.api.merge(self._routes, change)
         self.timeline.add(self.key, VIRTUAL_SERVICE, virtual_service_text(stored))
 
-    async def _merge_deployment(self, spec: Json) -> None:
+    async def _merge_deployment(self, spec: MutableJson) -> None:
         before = await self.target()
         stored = await self.api.merge(deployment_path(self.namespace, NAME), {"spec": spec})
         if resource_version(stored) != resource_version(before):
@@ -220,7 +221,7 @@ class Simulator:
 
 @asynccontextmanager
 async def run_simulator(
-    cluster: Cluster, namespace: str, settings: Json | None = None, **options: Any
+    cluster: Cluster, namespace: str, settings: MutableJson | None = None, **options: Any
 ) -> AsyncIterator[Simulator]:
     """Create a Deployment and its Canary. Flagger and the kubelet run only when a test requests it."""
     settings = {"analysis": {"stepWeight": 5, "maxWeight": 50}, **(settings or {})}

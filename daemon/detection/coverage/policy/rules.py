@@ -28,7 +28,7 @@ from daemon.monitoring.request_metrics import (
 )
 from daemon.util.parsing.matchers import Matcher
 
-Series = tuple[Mapping[str, str], float]
+type Series = tuple[Mapping[str, str], float]
 
 _OPERAND = "pullback_operand"
 _RATES = frozenset({"rate", "irate", "increase", "delta", "idelta"})
@@ -40,7 +40,7 @@ _OF_REQUESTS = re.compile(
     r"(?!kube_|container_|pullback_|flagger_|rollout_|scrape_).*(request|http|rpc|_rq|response|call|error|fail|exception)"
 )
 _OF_FAILURES = re.compile(r"error|fail|exception")
-_STATUS_LABELS = frozenset({families.ERROR_TYPE, *(label for one in families.FAMILIES for label in one.status)})
+_STATUS_LABELS = frozenset({families.ERROR_TYPE, *(*one.status for one in families.FAMILIES)})
 _SERVER_ERROR = re.compile(r"[\^(]*5(\.|\d\d|xx|\[|\\d)")
 _GENERIC_DIGITS = re.compile(r"\[[^]]{0,100}\]|\{[\d,]{1,10}\}")
 _OF_GATEWAYS = re.compile(

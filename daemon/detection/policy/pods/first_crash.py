@@ -30,8 +30,8 @@ _EXIT_PRECISION = datetime.timedelta(seconds=1)
 class ServingPods:
     """The canary pods that have answered requests. To a new leader, a crash before its election is not final."""
 
-    since: Mapping[str, datetime.datetime] = dataclasses.field(default_factory=dict)
-    estimates: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    since: Mapping[str, datetime.datetime] = frozendict()
+    estimates: Mapping[str, float] = frozendict()
     """The good answers of each other pod, by the counters of gateways."""
 
     def add_own(self, counted: Iterable[PodInterval], history: PodHistory, at: datetime.datetime) -> ServingPods:

@@ -104,24 +104,24 @@ class PodHistory:
 
     latest: PodObservation = dataclasses.field(default_factory=PodObservation)
     crashes: tuple[Crashes, Crashes] = (Crashes(), Crashes())
-    readiness: Mapping[str, _Readiness] = dataclasses.field(default_factory=dict)
-    stalls: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    readiness: Mapping[str, _Readiness] = frozendict()
+    stalls: Mapping[str, float] = frozendict()
     """By pod, since when it was unready before its liveness probe restarted it."""
     empty_since: float | None = None
     """Since when the canary has no ready pod."""
     stable_unwell_at: float = float("-inf")
     """What the canary did before this time does not count."""
     has_served: bool = False
-    ready_at: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    ready_at: Mapping[str, float] = frozendict()
     """When each pod of both versions was last known to have been ready. Other pods have harmed no user."""
-    evictions: Mapping[str, float] = dataclasses.field(default_factory=dict)
+    evictions: Mapping[str, float] = frozendict()
     """When canary pods were evicted for their own use of memory or disk, since this last happened to stable."""
     recalled: frozenset[str] = frozenset()
     """Pods that crashed before the first observation, perhaps before they were ever ready."""
     observed_at: float | None = None
     unlisted_seconds: float = 0.0
     """For how long the pods could not be listed since ``empty_since``."""
-    resizes: Mapping[str, Resizes] = dataclasses.field(default_factory=dict)
+    resizes: Mapping[str, Resizes] = frozendict()
     """Of the pods of both versions that restart for a resize."""
 
     def add(self, seen: PodObservation, now: float, *, has_traffic: bool) -> PodHistory:

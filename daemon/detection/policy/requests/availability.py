@@ -169,7 +169,7 @@ class Crashes:
     """The pods of one version, and by pod the times at which its crashes of the last minutes were seen."""
 
     pods: Sequence[MeasuredPod] = ()
-    times: Mapping[str, tuple[float, ...]] = dataclasses.field(default_factory=dict)
+    times: Mapping[str, tuple[float, ...]] = frozendict()
 
     def observe(self, pods: Sequence[MeasuredPod], now: float) -> Crashes:
         """Crashes before a pod is first seen count only if it is still down."""

@@ -89,7 +89,7 @@ class _Watched(NamedTuple):
 class Denials:
     """``usually_missing``: the requests of stable and its missing pages, while the canary had no weight."""
 
-    watched: Mapping[Denial, _Watched] = dataclasses.field(default_factory=dict)
+    watched: Mapping[Denial, _Watched] = frozendict()
     canary_requests: float = 0.0
     stable_requests: float = 0.0
     usually_missing: Tally = (0.0, 0.0)

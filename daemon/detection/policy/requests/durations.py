@@ -17,7 +17,7 @@ _MIN_SHARE = 1e-5
 _SIGNIFICANT = 3.0
 _NORMAL = statistics.NormalDist()
 
-Shares = Mapping[float, float]
+type Shares = Mapping[float, float]
 """By limit in seconds, the fraction of requests that took longer."""
 
 

@@ -59,7 +59,7 @@ _ALL = ""
 _NO_WATCH = Watch()
 _NO_REQUESTS = EndpointCounters(_ALL, 0.0, 0.0)
 
-Rules = Mapping[Harm, Rule]
+type Rules = Mapping[Harm, Rule]
 
 
 class Sign(NamedTuple):
@@ -152,7 +152,7 @@ class _Scope:
 
     canary: EndpointCounters = _NO_REQUESTS
     stable: EndpointCounters = _NO_REQUESTS
-    watches: Mapping[Harm, Watch] = dataclasses.field(default_factory=dict)
+    watches: Mapping[Harm, Watch] = frozendict()
 
     def add(self, canary: RequestCounters, stable: RequestCounters, rules: Rules, context: Context) -> _Scope:
         all_stable = self.stable.add(_narrow(stable))
@@ -209,7 +209,7 @@ class Harms:
     before the last restart, and have given no good answer since."""
 
     total: _Scope = _Scope()
-    endpoints: Mapping[str, _Scope] = dataclasses.field(default_factory=dict)
+    endpoints: Mapping[str, _Scope] = frozendict()
     untested: frozenset[str] = frozenset()
     unmatched: tuple[float, float] = (0.0, 0.0)
     """The refusals of canary and stable that have no endpoint."""

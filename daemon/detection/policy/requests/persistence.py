@@ -20,7 +20,7 @@ from daemon.detection.policy.requests.sequential import Counts
 
 Tally = tuple[float, float]
 """Requests, and the bad ones among them."""
-Tallies = Mapping[str, Tally]
+type Tallies = Mapping[str, Tally]
 """By pod."""
 
 MAX_CLUSTER = 8.0
@@ -292,7 +292,7 @@ class _Window:
 def _remove_worst_burst(steps: Sequence[Step], seconds: float) -> list[Step]:
     """A burst of ``seconds`` can begin at the end of one step, and end at the beginning of another."""
     worst = (0.0, "", 0, 0)
-    for pod in {pod for step in steps for pod in step.canary}:
+    for pod in {*step.canary for step in steps}:
         first = 0
         excess = 0.0
         inner = 0.0

@@ -14,7 +14,7 @@ _MOST = 0.6
 _BY_CHANCE = 0.01
 MEMORY_SECONDS = 10.0
 
-ByPod = tuple[tuple[str, float], ...]
+type ByPod = tuple[tuple[str, float], ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

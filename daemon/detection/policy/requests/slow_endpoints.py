@@ -17,7 +17,7 @@ from daemon.util.parsing.formats import describe_duration
 class SlowEndpoints:
     """Follows an endpoint only while it is slow, so that fast ones cost no time."""
 
-    by_name: Mapping[str, Slowness] = dataclasses.field(default_factory=dict)
+    by_name: Mapping[str, Slowness] = frozendict()
 
     def add(self, canary: RequestCounters, stable: RequestCounters, seconds: float, known: Harms) -> SlowEndpoints:
         """Adds one interval of the pods. Errors are fast, so only an endpoint that works on stable is compared."""

@@ -63,7 +63,7 @@ class Unanswered:
 
     sums: _Sums = dataclasses.field(default_factory=_Sums)
     attempt_at: float = -math.inf
-    gaps: Mapping[str, _Gap] = dataclasses.field(default_factory=dict)
+    gaps: Mapping[str, _Gap] = frozendict()
 
     def add_sent(self, sent: tuple[RequestCounters, RequestCounters], usual_seconds: float, now: float) -> Unanswered:
         """Adds one interval of the gateways."""

@@ -26,7 +26,7 @@ _MOST_GROWTH = 1.5
 _TIMES_BETTER = 4.0
 """A service has recovered if its harm has fallen by this factor, and its requests have not grown by the other one."""
 
-Baselines = tuple[StoredBaseline, ...]
+type Baselines = tuple[StoredBaseline, ...]
 
 
 class FirstPod(NamedTuple):

@@ -63,7 +63,7 @@ def watch(service: Service, at: datetime.datetime, *, is_wanted: bool) -> Servic
 
 
 def _is_calm(service: Service) -> bool:
-    watches = (watch for state in service.sources.values() for watch in state.course.harms.total.watches.values())
+    watches = (*state.course.harms.total.watches.values() for state in service.sources.values())
     return not any(service.troubles.values()) and all(watch.run is None for watch in watches)
 
 

@@ -88,7 +88,7 @@ class SourceState:
         return self.silent_seconds < max(_RECENT_SECONDS, _RECENT_GAPS / (self.baseline.rate or math.inf))
 
 
-Sources = Mapping[Source, SourceState]
+type Sources = Mapping[Source, SourceState]
 
 
 def restart(sources: Sources) -> Sources:

@@ -102,7 +102,7 @@ class _Worse(NamedTuple):
     is_from_start: bool
 
 
-Troubles = Mapping[Source, tuple[Trouble, ...]]
+type Troubles = Mapping[Source, tuple[Trouble, ...]]
 
 
 def describe(

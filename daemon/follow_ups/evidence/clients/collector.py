@@ -7,17 +7,15 @@ only if ``log_lines`` asks for it.
 import asyncio
 import dataclasses
 import re
-from collections.abc import Awaitable, Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Awaitable, Iterator, Sequence
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary
 from daemon.model.resources import DEPLOYMENTS, EVENTS, PODS, REPLICA_SETS
 from daemon.traffic.controllers.kinds import controller_of
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence, text
-
-Json = Mapping[str, Any]
 
 _MAX_LISTED_PODS = 1000
 _MAX_LISTED_EVENTS = 2000

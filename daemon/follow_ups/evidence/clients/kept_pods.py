@@ -5,7 +5,7 @@ import contextlib
 from collections.abc import Callable, Mapping, Sequence
 
 from daemon.follow_ups.evidence.clients import store, summary
-from daemon.follow_ups.evidence.clients.collector import EvidenceCollector, EvidenceLimits, Json
+from daemon.follow_ups.evidence.clients.collector import EvidenceCollector, EvidenceLimits
 from daemon.kubernetes.client import KubernetesClient
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.pod_start import PodStart
@@ -15,6 +15,7 @@ from daemon.model.rollback import Rollback
 from daemon.model.rollback_status import shorten_name
 from daemon.traffic.ownership import Actor
 from daemon.util import errors
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, sequence, string_map
 from daemon.util.redaction import Redactor, remove_control_characters
 

@@ -166,7 +166,7 @@ _MIN_WRITE_SECONDS = 1.0
 _MAX_UNWRITTEN = 16
 """Evidence that stays in memory after failed writes. Each has at most ``EvidenceLimits.total_bytes``."""
 
-_Evidence = tuple[EvidenceRecord, Mapping[str, str]]
+type _Evidence = tuple[EvidenceRecord, Mapping[str, str]]
 """The entry for the rollback, and the content of the ConfigMap."""
 
 

@@ -9,7 +9,7 @@ import json
 import re
 import secrets
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any
+from typing import Any, override
 
 import yaml
 
@@ -18,12 +18,12 @@ from daemon.follow_ups.evidence.clients.collector import CollectedEvidence, Evid
 from daemon.model.canary import Canary
 from daemon.model.rollback import Rollback
 from daemon.util.parsing import formats
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence, text
 from daemon.util.redaction import REDACTED, Redactor
 
 # -- summary.txt and events.txt
 
-Json = Mapping[str, Any]
 
 _MAX_MESSAGE_LENGTH = 4096
 """Characters. A container can leave a termination message of 4 KiB."""
@@ -275,7 +275,8 @@ class _TemplateRedactor:
 class _Dumper(yaml.SafeDumper):
     """Writes texts with several lines as blocks, so that one changed line is one line of the diff. No aliases."""
 
-    def ignore_aliases(self, data: Any) -> bool:  # noqa: ARG002 - the signature is PyYAML's
+    @override
+    def ignore_aliases(self, data: Any) -> bool:
         return True
 
 

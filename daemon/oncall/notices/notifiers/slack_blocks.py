@@ -9,6 +9,7 @@ escaping: &, < and > must be escaped in every text object ("Formatting text for 
 """
 
 import dataclasses
+import itertools
 import json
 import re
 from collections.abc import Iterable, Sequence
@@ -18,7 +19,7 @@ from daemon.model.notice import Button, Dialog, Fact, Link, Notice, NoticeSummar
 from daemon.oncall.notices.notifiers import delivery
 from daemon.util.parsing import text
 
-Block = dict[str, Any]
+type Block = dict[str, Any]
 
 _MAX_HEADER_LENGTH = 150
 _MAX_SECTION_LENGTH = 3000
@@ -233,8 +234,8 @@ def _fact_blocks(facts: Sequence[Fact], free: int) -> list[Block]:
         if free < 0:
             break
         fields.append(field)
-    starts = range(0, len(fields), _MAX_FIELDS_PER_SECTION)
-    return [{"type": "section", "fields": fields[start : start + _MAX_FIELDS_PER_SECTION]} for start in starts]
+    sections = itertools.batched(fields, _MAX_FIELDS_PER_SECTION, strict=False)
+    return [{"type": "section", "fields": list(section)} for section in sections]
 
 
 def _command_blocks(commands: Sequence[str]) -> list[Block]:

@@ -119,7 +119,7 @@ def _end_by_successor(moment: Moment) -> Account | None:
 
 
 def _has_had_outage_alarm(record: CanaryRevision) -> bool:
-    keys = (key for delivery in record.notices for key in delivery.delivered)
+    keys = (*delivery.delivered for delivery in record.notices)
     return any(key.startswith((*_DURING_OUTAGE, *_AFTER_OUTAGE)) for key in keys)
 
 

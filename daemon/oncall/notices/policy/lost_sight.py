@@ -84,7 +84,7 @@ def _list_held(facts: ReleaseFacts) -> dict[CanaryRef, int]:
 
 def _list_untold(facts: ReleaseFacts) -> list[tuple[int, CanaryRef]]:
     """The held releases that no page covers, the oldest first."""
-    records = (record for canary in facts.canaries() for record in facts.revisions_of(canary.ref))
+    records = (*facts.revisions_of(canary.ref) for canary in facts.canaries())
     pages = [key for record in records for key in facts.delivery(record).delivered if key.startswith(_PAGE)]
     held = _list_held(facts).items()
     return sorted((second, ref) for ref, second in held if not any(_covers(page, second) for page in pages))

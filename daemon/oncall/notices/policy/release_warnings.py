@@ -54,7 +54,7 @@ _MAX_OUTAGE_AGE = datetime.timedelta(days=1)
 _NOTES = {git_notes.REVERT: releases.describe_needed_commit, ENFORCED_STAGE: releases.describe_skipped_stage}
 
 
-Finder = Callable[[ReleaseFacts], Iterator[DueNotice]]
+type Finder = Callable[[ReleaseFacts], Iterator[DueNotice]]
 
 
 def _is_rolled_back(facts: ReleaseFacts) -> bool:

@@ -52,7 +52,7 @@ def build_promoted_series(record: CanaryRevision, span: ChartRange) -> dict[str,
 
 
 def _list_periods(records: Iterable[CanaryRevision]) -> list[Period]:
-    return [period for found in filter(None, map(read_comparison, records)) for period in found.course]
+    return [*found.course for found in filter(None, map(read_comparison, records))]
 
 
 def _sum_up(course: Iterable[Period], span: ChartRange) -> dict[str, Any] | None:

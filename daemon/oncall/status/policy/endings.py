@@ -20,7 +20,7 @@ class Ending(enum.StrEnum):
     REVERTED = "reverted"
 
 
-Ended = tuple[Ending, datetime.datetime]
+type Ended = tuple[Ending, datetime.datetime]
 _ENDINGS = {
     RevisionPhase.PROMOTED.value: Ending.PROMOTED,
     RevisionPhase.FAILED.value: Ending.ROLLED_BACK,

@@ -51,7 +51,7 @@ class StatusFacts:
     stable: Workload | None = None
     gate: GateAnswer | None = None
     """The answer to the next question of the controller."""
-    pages: Mapping[str, Sequence[Account]] = dataclasses.field(default_factory=dict)
+    pages: Mapping[str, Sequence[Account]] = frozendict()
     """The incidents that a new pager would get now, by the name of their finder."""
     pages_of_neighbors: Sequence[Account] = ()
     """The incidents of other releases that name this service as the one that fails."""

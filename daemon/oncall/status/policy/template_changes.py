@@ -2,19 +2,18 @@
 
 import difflib
 import json
-from collections.abc import Iterator, Mapping
-from typing import Any
+from collections.abc import Iterator
 
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence
 
-_Json = Mapping[str, Any]
 _CONTAINERS = ("containers", "initContainers")
 _DESCRIBED = frozenset({"name", "image", "env", "command", "args", *_CONTAINERS})
 _COPY_SUFFIX = "-primary"
 """Flagger adds it to the names of the ConfigMaps, Secrets and labels that the stable pods use."""
 
 
-def describe_changes(old: _Json, new: _Json) -> list[str]:
+def describe_changes(old: Json, new: Json) -> list[str]:
     """One line for each change, the images first."""
     before = _containers(old)
     after = _containers(new)
@@ -32,15 +31,15 @@ def describe_changes(old: _Json, new: _Json) -> list[str]:
     ]
 
 
-def _containers(template: _Json) -> dict[str, _Json]:
+def _containers(template: Json) -> dict[str, Json]:
     return {name: one for field in _CONTAINERS for name, one in _by_name(at(template, "spec", field)).items()}
 
 
-def _by_name(entries: object) -> dict[str, _Json]:
+def _by_name(entries: object) -> dict[str, Json]:
     return {str(at(one, "name")): mapping(one) for one in sequence(entries)}
 
 
-def _compare_images(old: _Json, new: _Json) -> Iterator[str]:
+def _compare_images(old: Json, new: Json) -> Iterator[str]:
     before = str(old.get("image"))
     after = str(new.get("image"))
     if before != after:
@@ -49,7 +48,7 @@ def _compare_images(old: _Json, new: _Json) -> Iterator[str]:
         yield f"image {before[shared:]} -> {after[shared:]}"
 
 
-def _compare_variables(old: _Json, new: _Json) -> Iterator[str]:
+def _compare_variables(old: Json, new: Json) -> Iterator[str]:
     before = _by_name(old.get("env"))
     after = _by_name(new.get("env"))
     for name in after | before:
@@ -60,7 +59,7 @@ def _compare_variables(old: _Json, new: _Json) -> Iterator[str]:
             yield f"variable {name}: {_describe_value(first)} -> {_describe_value(second)}"
 
 
-def _describe_value(variable: _Json | None) -> str:
+def _describe_value(variable: Json | None) -> str:
     if variable is None:
         return "(not set)"
     for kind, source in mapping(variable.get("valueFrom")).items():
@@ -69,7 +68,7 @@ def _describe_value(variable: _Json | None) -> str:
     return str(variable.get("value") or '""')
 
 
-def _compare_arguments(old: _Json, new: _Json) -> Iterator[str]:
+def _compare_arguments(old: Json, new: Json) -> Iterator[str]:
     before = _list_arguments(old)
     after = _list_arguments(new)
     for change, old_start, old_end, new_start, new_end in difflib.SequenceMatcher(None, before, after).get_opcodes():
@@ -79,7 +78,7 @@ def _compare_arguments(old: _Json, new: _Json) -> Iterator[str]:
             yield f"argument {first or '(none)'} -> {second or '(none)'}"
 
 
-def _list_arguments(container: _Json) -> list[str]:
+def _list_arguments(container: Json) -> list[str]:
     """An option and its value are one entry, because the value alone says nothing."""
     found: list[str] = []
     for word in map(str, (*sequence(container.get("command")), *sequence(container.get("args")))):
@@ -91,7 +90,7 @@ def _list_arguments(container: _Json) -> list[str]:
     return found
 
 
-def _compare_other_fields(old: _Json, new: _Json) -> Iterator[str]:
+def _compare_other_fields(old: Json, new: Json) -> Iterator[str]:
     if changed := sorted(one for one in {*old, *new} - _DESCRIBED if not _is_same(old.get(one), new.get(one))):
         yield f"settings: {', '.join(changed)}"
 

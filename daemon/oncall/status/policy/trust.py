@@ -7,7 +7,7 @@ is called protected or healthy. Old data comes first, because it can also be the
 import dataclasses
 import datetime
 import enum
-from typing import Any
+from typing import Any, override
 
 from daemon.model import protection
 from daemon.model.account import Advice
@@ -50,6 +50,7 @@ class Doubt:
     def headline(self) -> str:
         return _HEADLINES[self.kind]
 
+    @override
     def __str__(self) -> str:
         return f"{self.headline}: {self.detail}"
 

@@ -60,7 +60,7 @@ def plan_rules(facts: RuleFacts) -> RulePlan:
     highest = limit.weight if limit.weight is not None and not facts.canary.has_controller else FULL_PERCENT
     may_rise = facts.may_reach_canary and not holds_weight(limit)
     # The next write would hide that the owner has applied a closed rule, so its copy goes first.
-    withdrawn = [copy for route in facts.routes for copy in find_withdrawn(route, stored)]
+    withdrawn = [*find_withdrawn(route, stored) for route in facts.routes]
     closed = [copy for copy in stored if not copy.is_weights and copy not in withdrawn]
     owed = _find_owed(facts)
     weights: list[OriginalValue] = []

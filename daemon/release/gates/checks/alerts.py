@@ -78,7 +78,7 @@ class AlertsCheck:
     def _build_filter(self, target: CheckTarget) -> Callable[[Alert | MalformedAlert], bool]:
         if not self._options.match:
             return lambda alert: self._can_concern(alert, target.canary.ref)
-        matchers = [one for template in self._options.match for one in parse_matchers(fill_query(template, target))]
+        matchers = [*parse_matchers(fill_query(template, target)) for template in self._options.match]
         return lambda alert: all(matcher.matches(alert.labels) for matcher in matchers)
 
     def _can_concern(self, alert: Alert | MalformedAlert, ref: CanaryRef) -> bool:

@@ -54,7 +54,7 @@ _PROXY_STATUSES = frozenset({403, 407, 502, 503, 504})
 """A proxy answers these itself if it does not forward a request."""
 _MAX_QUOTED_CHARACTERS = 80
 
-StatusRange = tuple[int, int]
+type StatusRange = tuple[int, int]
 """The lowest and the highest status."""
 
 
@@ -294,7 +294,7 @@ def _forbid_other_hosts() -> aiohttp.TraceConfig:
 
 # -- expectation
 
-_MISSING = object()
+_MISSING = sentinel("_MISSING")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -107,7 +107,7 @@ _SIGSTORE_BUNDLE = "application/vnd.dev.sigstore.bundle"
 # The registry writes this header. Without \b, the time for a long word would grow with the square of its length.
 _CHALLENGE_PARAMETER = re.compile(r'\b(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]+))')
 
-Login = tuple[str, str]
+type Login = tuple[str, str]
 """User name and password."""
 
 

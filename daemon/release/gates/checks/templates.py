@@ -169,7 +169,7 @@ def fill_known(document: Any, variables: Mapping[str, str]) -> Any:
 
 
 def _require_known(templates: list[str], target: CheckTarget) -> None:
-    used = {name for one in templates for name in string.Template(one).get_identifiers()}
+    used = {*string.Template(one).get_identifiers() for one in templates}
     variables = _read_unchecked(target)
     for name, problem in _UNKNOWN.items():
         if name in used and not variables[name]:

@@ -193,7 +193,7 @@ _IGNORED = ": ignored, "
 
 def list_markers(revisions: Iterable[CanaryRevision]) -> list[Marker]:
     """The markers of these revisions in the order of their times."""
-    found = (marker for revision in revisions for entry in revision.timeline for marker in _mark(entry))
+    found = (*_mark(entry) for revision in revisions for entry in revision.timeline)
     return sorted(found, key=lambda one: one.at)
 
 

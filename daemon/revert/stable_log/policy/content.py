@@ -48,7 +48,7 @@ class ConfigMap:
     def writes(self) -> list[Write]:
         found = []
         for entry in sequence(at(self.document, "metadata", "managedFields")):
-            fields = (field for section in SECTIONS for field in mapping(at(entry, "fieldsV1", f"f:{section}")))
+            fields = (*mapping(at(entry, "fieldsV1", f"f:{section}")) for section in SECTIONS)
             keys = frozenset(field.removeprefix("f:") for field in fields)
             if keys and (written_at := formats.parse_time(at(entry, "time"))):
                 found.append(Write(text(at(entry, "manager")), written_at, keys))

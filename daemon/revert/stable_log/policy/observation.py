@@ -22,9 +22,9 @@ class Observation:
     """That of the canary's pods."""
     stable: Workload | None
     is_rolled_back: bool = False
-    config_maps: Mapping[str, ConfigMap] = dataclasses.field(default_factory=dict)
+    config_maps: Mapping[str, ConfigMap] = frozendict()
     """By name. Those that could not be read are missing."""
-    copies: Mapping[str, ConfigMap] = dataclasses.field(default_factory=dict)
+    copies: Mapping[str, ConfigMap] = frozendict()
     """By digest."""
     pod_starts: Mapping[str, datetime.datetime] | None = None
     """When each stable pod has last started a container. None if the pods were not read."""

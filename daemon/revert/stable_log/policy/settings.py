@@ -17,7 +17,7 @@ _STAMP = re.compile(rf"({_OWNER})?[._-]?({_SUBJECT})[._-]?({_DETAIL})?", re.IGNO
 _STAMP_LINE = re.compile(rf"{_STAMP.pattern} ?[:=] ?\S+", re.IGNORECASE)
 """Only at the top level of a file. In a nested line, `version` is more likely that of a dependency."""
 
-_Settings = list[tuple[str, str]]
+type _Settings = list[tuple[str, str]]
 """Each line, with its key."""
 
 
@@ -44,7 +44,7 @@ def _read(version: Version, contents: Mapping[str, ConfigMap]) -> _Settings | No
     """None if some content is unknown."""
     if not contents.keys() >= set(version.config_maps.values()):
         return None
-    return [line for _, digest in sorted(version.config_maps.items()) for line in list_lines(contents[digest])]
+    return [*list_lines(contents[digest]) for _, digest in sorted(version.config_maps.items())]
 
 
 def list_lines(config_map: ConfigMap) -> _Settings:

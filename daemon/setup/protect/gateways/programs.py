@@ -6,14 +6,12 @@ import posixpath
 import re
 import tomllib
 from collections.abc import Iterator, Mapping
-from typing import Any
 
 from daemon.settings.analysis import GatewaySettings
 from daemon.util import errors
 from daemon.util.parsing import strict_yaml
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence, string_map, text
-
-Json = Mapping[str, Any]
 
 _TRAEFIK_FILES = ("traefik.toml", "traefik.yaml", "traefik.yml")
 _FLAG = re.compile(r"(?<!\S)--([\w.-]+)(?:(?:=|\s+(?!-))(\S+))?")

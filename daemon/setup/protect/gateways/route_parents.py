@@ -10,8 +10,9 @@ from daemon.model.resources import LISTENER_SETS, SERVICES, Resource
 from daemon.model.route import Route
 from daemon.monitoring.request_metrics import traefik_ingresses
 from daemon.setup.protect import changes
-from daemon.setup.protect.gateways.programs import Json, Program, ProxyPod
+from daemon.setup.protect.gateways.programs import Program, ProxyPod
 from daemon.traffic.ownership import has_consent
+from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, sequence, string_map, text
 
 _INGRESS_CLASSES = Resource("networking.k8s.io", "v1", "ingressclasses", "IngressClass")
@@ -102,7 +103,7 @@ async def _follow_virtual_service(client: KubernetesClient, route: Route) -> Asy
         others = await changes.find_all(client, _in_group_of(route, "virtualservices", "VirtualService"))
         roots += [(one["metadata"]["namespace"], one["spec"]) for one in others if _delegates_to(one, route)]
     for own_namespace, spec in roots:
-        matches = (one for rule in sequence(spec.get("http")) for one in sequence(at(rule, "match")))
+        matches = (*sequence(at(rule, "match")) for rule in sequence(spec.get("http")))
         references = {text(one) for part in (spec, *matches) for one in sequence(at(part, "gateways"))}
         for reference in sorted(references - {"mesh", ""}):
             namespace, slash, name = reference.partition("/")

@@ -10,6 +10,7 @@ import copy
 import dataclasses
 from collections import defaultdict
 from collections.abc import Sequence
+from typing import override
 
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.port_forward import is_running
@@ -39,6 +40,7 @@ class Gateway:
     entry: GatewaySettings
     pod: ProxyPod
 
+    @override
     def __str__(self) -> str:
         return f"{self.pod.program} in {self.entry.namespace}"
 

@@ -3,6 +3,7 @@
 import dataclasses
 import datetime
 from collections.abc import Sequence
+from typing import override
 
 from daemon.model.canary import Canary, CanaryPhase, Controller
 from daemon.model.decision import CanarySnapshot
@@ -170,17 +171,21 @@ class ByReplicas(NoController):
         cleanup_wait="until the canary has no pods",
     )
 
+    @override
     def commands(self, canary: Canary) -> ControllerCommands:
         scale = f"kubectl scale deployment/{canary.workload} -n {canary.workload_namespace} --replicas=0"
         inspect = super().commands(canary).inspect_stable
         return ControllerCommands(stop=(scale,), retry="", promote="", inspect_stable=inspect)
 
+    @override
     def describe_unread_paths(self, canary: Canary, _routes: Sequence[Route]) -> str:
         return f"the shared Service {canary.service}"
 
+    @override
     def reported_weight(self, _canary: Canary) -> float | None:
         return _canary.traffic.weight if _canary.traffic is not None else None
 
+    @override
     def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
         """The rollback itself removes the pods. Nothing restores them, because that would raise the traffic."""
         if state.record.timeline.zeroed_at is None:

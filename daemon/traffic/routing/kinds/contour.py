@@ -5,7 +5,7 @@ the same list. Its weight is the mirrored percentage, and 0 means 100.
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Any, ClassVar
+from typing import Any, ClassVar, override
 
 from daemon.model.resources import Resource
 from daemon.model.route import Backend, Mirror, OriginalValue, Route, RoutePatch, Rule, WeightedBackend
@@ -131,6 +131,7 @@ class _Patcher(BackendPatcher):
     match_field = "conditions"
     reference_fields = _REFERENCE
 
+    @override
     def _restore_mirror(self, rule: Rule, original: OriginalValue) -> None:
         """Contour rejects a route with two mirrors, so a mirror that a person has added in the meantime stays alone."""
         if original.field == "services" and _is_mirror(rule.section, original.value) and not rule.mirrors:

@@ -8,7 +8,7 @@ has weight 0 (GEP-1619).
 import dataclasses
 import re
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import Any, override
 
 from daemon.model.resources import Resource
 from daemon.model.route import Backend, Mirror, OriginalValue, ReferenceGrant, Route, RoutePatch, Rule, WeightedBackend
@@ -47,7 +47,7 @@ class GatewayRoutes:
     kind: str
     resources: tuple[Resource, ...]
     flagger_providers: frozenset[str] = frozenset()
-    argo_routers: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    argo_routers: Mapping[str, str] = frozendict()
     display_name: str = "the Gateway API"
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route:
@@ -236,6 +236,7 @@ class _Patcher(BackendPatcher):
     match_field = "matches"
     reference_fields = _REFERENCE
 
+    @override
     def _restore_mirror(self, rule: Rule, original: OriginalValue) -> None:
         """Restores mirrors only. A stored value could be forged, and other filters change the requests of all
         backends."""

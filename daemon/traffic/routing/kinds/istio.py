@@ -5,7 +5,7 @@ requests by weight, and an absent weight is 0. Envoy refuses a split whose weigh
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Any, ClassVar
+from typing import Any, ClassVar, override
 
 from daemon.model.resources import Resource
 from daemon.model.route import (
@@ -205,15 +205,19 @@ class _Patcher(BackendPatcher):
 
     match_field = "match"
 
+    @override
     def _test_backend(self, entry: WeightedBackend) -> None:
         self._builder.test(f"{entry.pointer}/destination", entry.native)
 
+    @override
     def _write_backend(self, entry: WeightedBackend, native: Mapping[str, Any]) -> None:
         self._builder.write("replace", f"{entry.pointer}/destination", native)
 
+    @override
     def _write_weight(self, entry: WeightedBackend, weight: int) -> None:
         self._builder.write("add" if entry.stated_weight is None else "replace", f"{entry.pointer}/weight", weight)
 
+    @override
     def _refer_to(self, entry: WeightedBackend, replacement: Backend) -> Mapping[str, Any]:
         destination = {**entry.native, "host": self._find_host(entry, replacement), "subset": replacement.subset}
         if not replacement.subset:
@@ -232,6 +236,7 @@ class _Patcher(BackendPatcher):
             return short if backend.namespace == self._route.ref.namespace else full
         return ".".join([with_namespace, *host.split(".", 2)[2:]])
 
+    @override
     def _restore_mirror(self, rule: Rule, original: OriginalValue) -> None:
         body = self._route.spec[rule.section][rule.index]
         if original.field == "mirror":

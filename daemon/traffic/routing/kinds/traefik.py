@@ -7,7 +7,7 @@ By default, Traefik drops the whole rule if one of its Services has no endpoints
 import dataclasses
 import re
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any
+from typing import Any, override
 
 from daemon.model.resources import Resource
 from daemon.model.route import Backend, Mirror, OriginalValue, Route, RoutePatch, Rule, WeightedBackend
@@ -45,7 +45,7 @@ class TraefikRoutes:
     kind: str
     read_rules: Callable[[Mapping[str, Any], str], Iterator[Rule]]
     flagger_providers: frozenset[str] = frozenset()
-    argo_routers: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    argo_routers: Mapping[str, str] = frozendict()
     display_name: str = "Traefik"
 
     @property
@@ -174,6 +174,7 @@ class _Patcher(BackendPatcher):
     match_field = "match"
     reference_fields = _REFERENCE
 
+    @override
     def _restore_mirror(self, rule: Rule, original: OriginalValue) -> None:
         is_mirror = _backend(mapping(original.value), self._route.ref.namespace) is not None
         if is_mirror and (rule.section, original.field) == ("mirroring", "mirrors"):

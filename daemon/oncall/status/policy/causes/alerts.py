@@ -31,7 +31,7 @@ def find_left_out_alert(facts: StatusFacts) -> Iterator[Finding]:
 
 def _list_missed(facts: StatusFacts) -> list[MissedAlert]:
     records = facts.revisions if facts.is_running else ()
-    return [alert for record in records for alert in missed_alerts.find_open(record, facts.canary)]
+    return [*missed_alerts.find_open(record, facts.canary) for record in records]
 
 
 def find_alert_hold(facts: StatusFacts) -> Iterator[Finding]:
@@ -46,7 +46,7 @@ def find_older_alert(facts: StatusFacts) -> Iterator[Finding]:
     if facts.has_failed or "firing-alerts" in facts.pages:
         return
     suppressed = facts.canary.suppressed_notes if facts.is_running else ()
-    missed = (alert for record in facts.revisions for alert in missed_alerts.find_lasting(record, facts.canary))
+    missed = (*missed_alerts.find_lasting(record, facts.canary) for record in facts.revisions)
     noted = {alert.alertname for alert in (*facts.canary.noted_alerts, *suppressed)}
     names = sorted(noted.union(alert.alertname for alert in missed if not facts.is_running))
     if not names:

@@ -41,7 +41,7 @@ def find_leftover(facts: StatusFacts) -> Iterator[Finding]:
 
 def _do_requests_fail(facts: StatusFacts) -> bool:
     """A route without pods has its own, more urgent step."""
-    pages = (account for finder, accounts in facts.pages.items() if finder != "outages" for account in accounts)
+    pages = (*accounts for finder, accounts in facts.pages.items() if finder != "outages")
     has_paged_in_bake = facts.effective_rollback is not None and is_after_promotion(facts.effective_rollback)
     was_paged = has_paged_in_bake or bool(facts.canary.configuration.left_harm)
     return was_paged or any(account.affects_users for account in pages)
