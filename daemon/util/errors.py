@@ -25,6 +25,9 @@ class PullbackError(Exception):
 class ExternalError(PullbackError):
     """A request to another system failed. The message names the system and the request."""
 
+    status: int | None = None
+    """The HTTP status of the response. None if there was no response, or the client does not pass it on."""
+
 
 class Unavailable(ExternalError):
     """No usable response: timeout, connection error or 5xx."""

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable
+from http import HTTPStatus
 
 from daemon.kubernetes.borrowing.borrower import Borrower
 from daemon.kubernetes.borrowing.edit import Edit
@@ -59,7 +60,7 @@ class GitOpsClient:
 
 
 def _explain_missing_role(error: errors.Rejected, owner: GitOpsOwner) -> errors.Rejected:
-    if "HTTP 403" not in str(error):
+    if error.status != HTTPStatus.FORBIDDEN:
         return error
     return errors.Rejected(
         f"no permission to get and patch {owner}: the chart creates the Role if gitops.namespaces contains "

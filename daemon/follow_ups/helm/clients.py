@@ -21,6 +21,7 @@ import json
 import re
 import zlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from http import HTTPStatus
 from typing import Any
 
 import yaml
@@ -163,7 +164,7 @@ def _explain_missing_role(namespace: str) -> Iterator[None]:
     try:
         yield
     except errors.Rejected as error:
-        if "HTTP 403" not in str(error):
+        if error.status != HTTPStatus.FORBIDDEN:
             raise
         raise errors.Rejected(
             f"no permission to read and write Secrets in namespace {namespace}: the chart creates the Role if "

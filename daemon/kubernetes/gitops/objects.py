@@ -3,6 +3,7 @@
 import contextlib
 import json
 from collections.abc import Mapping
+from http import HTTPStatus
 from typing import Any
 
 from daemon.kubernetes.borrowing import marks
@@ -113,7 +114,7 @@ def _find_definer(state: GitOpsState, document: Mapping[str, Any]) -> str:
 def _describe_failed_read(error: errors.ExternalError) -> str:
     if isinstance(error, errors.NotFound):
         return "it is not in this cluster or namespace"
-    return "no permission to read it" if "HTTP 403" in str(error) else f"cannot read it: {error}"
+    return "no permission to read it" if error.status == HTTPStatus.FORBIDDEN else f"cannot read it: {error}"
 
 
 def _list_entries(owner: GitOpsOwner, document: Mapping[str, Any]) -> list[Mapping[str, Any]]:

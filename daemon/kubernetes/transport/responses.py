@@ -179,6 +179,15 @@ def error_for_response(status: int, headers: Mapping[str, str], raw: bytes, requ
     """The error for a response without a 2xx status."""
     reason, message = _read_status_object(raw)
     text = f"{request}: HTTP {status} {reason}: {message}"[: 2 * _MAX_QUOTED_LENGTH]
+    error = _build_error(status, text, reason=reason, message=message, headers=headers)
+    error.status = status
+    return error
+
+
+def _build_error(
+    status: int, text: str, *, reason: str, message: str, headers: Mapping[str, str]
+) -> errors.ExternalError:
+    """Chooses the class of the error. ``reason`` and ``message`` are those of the API server's ``Status`` object."""
     match status:
         case 404:
             return errors.NotFound(text)

@@ -8,10 +8,12 @@ import json
 from collections.abc import Awaitable, Callable
 from typing import Any
 
+from daemon.cluster.policy.bake_failures import has_reason
 from daemon.kubernetes import event_recorder, object_parser
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.records import revision_client, rollback_client
 from daemon.model import alert
+from daemon.model.decision import Reason
 from daemon.model.resources import CANARY_REVISIONS, EVENTS, ROLLBACKS, Resource
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase
 from daemon.traffic.routing.kinds.istio import VIRTUAL_SERVICES_V1
@@ -374,10 +376,10 @@ def _check_write(rollback: Rollback, route: Resource) -> None:
         return
     escalations = (one.message for one in rollback.conditions if one.type is ConditionType.ESCALATED)
     message = next(escalations, rollback.message)
-    if "HTTP 403" in message or "HTTP 401" in message:
+    if has_reason(rollback, Reason.WRITE_REJECTED):
         message = (
             f"the daemon needs the permission `patch {route.plural}.{route.group}` in namespace "
-            f"{rollback.namespace}: {message}"
+            f"{rollback.namespace}, and no admission policy may refuse its write: {message}"
         )
     raise DrillFailedError(DrillStep.WRITE, f"cannot write the route: {message}")
 

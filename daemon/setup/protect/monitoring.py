@@ -4,7 +4,6 @@ import copy
 import functools
 import ipaddress
 import json
-import re
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Collection, Mapping, Sequence
 from typing import Any, override
 
@@ -161,7 +160,7 @@ class Endpoint:
             answer = await self.call("GET", path)
         except (errors.NotFound, errors.Rejected) as error:
             # VictoriaMetrics answers an unsupported path with 400. So does a Go server that expects TLS.
-            is_unsupported = re.search(r"HTTP (400|403|405|501)", str(error)) and "HTTPS server" not in str(error)
+            is_unsupported = error.status in {400, 403, 405, 501} and "HTTPS server" not in str(error)
             if isinstance(error, errors.Rejected) and not is_unsupported:
                 raise
             return {}
@@ -251,7 +250,9 @@ async def _select_metrics(source: str, names: frozenset[str], chunks: AsyncItera
 def _require_success(request: str, status: int, raw: bytes) -> bytes:
     if status != 200:
         kind = errors.NotFound if status == 404 else errors.Rejected
-        raise kind(f"{request}: HTTP {status} {raw[:300].decode(errors='replace').strip()}")
+        error = kind(f"{request}: HTTP {status} {raw[:300].decode(errors='replace').strip()}")
+        error.status = status
+        raise error
     return raw
 
 
