@@ -105,7 +105,7 @@ def test_texts_of_the_cluster_stay_texts() -> None:
 
 def test_the_dashboard_has_the_same_labels() -> None:
     source = (ROOT / "daemon/server/dashboard/ui/src/format.ts").read_text(encoding="utf-8")
-    labels = dict(re.findall(r'"([a-z-]+)": \{ label: "([^"]+)"', source))
+    labels = dict(re.findall(r'([a-z-]+)"?: \{ label: "([^"]+)"', source))
     assert {state.value: label for state, label in status_report.STATE_LABELS.items()} == {
         state: label.lower() for state, label in labels.items()
     }

@@ -17,19 +17,56 @@ const activeRollback = (canary: Canary) =>
 const RESULT_MS = 60_000;
 
 const ACTIONS: Button[] = [
-  { name: "rollback", label: "Roll back", needsReason: true,
-    isOffered: (canary) => (isAnalysed(canary) || (canary.weight > 0 && !PROMOTED.includes(canary.phase))) && !activeRollback(canary) },
-  { name: "approve", label: "Approve promotion", needsReason: true, // an approval ends no hold
-    isOffered: (canary) => isAnalysed(canary) && !canary.pending && !activeRollback(canary) && !canary.hold && !["Argo Rollouts", "none"].includes(canary.controller) },
-  { name: "pause", label: "Pause", needsReason: false,
-    isOffered: (canary) => !canary.paused && isAnalysed(canary) && !activeRollback(canary) },
-  { name: "resume", label: "Resume", needsReason: false, isOffered: (canary) => canary.paused || canary.hold?.noReadyPod === false },
-  { name: "promote", label: "Skip soak times", needsReason: false,
-    isOffered: (canary) => isAnalysed(canary) && !canary.pending && !activeRollback(canary) && canary.controller !== "Argo Rollouts" },
-  { name: "release", label: "End the rollback", needsReason: false,
-    isOffered: (canary) => activeRollback(canary) !== undefined },
-  { name: "revert", label: "Bring the last version back", needsReason: false,
-    isOffered: (canary) => PROMOTED.includes(canary.phase) || [canary.health.command, canary.next].some((one) => actionOf(one) === "revert") },
+  {
+    name: "rollback",
+    label: "Roll back",
+    needsReason: true,
+    isOffered: (canary) =>
+      (isAnalysed(canary) || (canary.weight > 0 && !PROMOTED.includes(canary.phase))) && !activeRollback(canary),
+  },
+  {
+    name: "approve",
+    label: "Approve promotion",
+    needsReason: true, // an approval ends no hold
+    isOffered: (canary) =>
+      isAnalysed(canary) &&
+      !canary.pending &&
+      !activeRollback(canary) &&
+      !canary.hold &&
+      !["Argo Rollouts", "none"].includes(canary.controller),
+  },
+  {
+    name: "pause",
+    label: "Pause",
+    needsReason: false,
+    isOffered: (canary) => !canary.paused && isAnalysed(canary) && !activeRollback(canary),
+  },
+  {
+    name: "resume",
+    label: "Resume",
+    needsReason: false,
+    isOffered: (canary) => canary.paused || canary.hold?.noReadyPod === false,
+  },
+  {
+    name: "promote",
+    label: "Skip soak times",
+    needsReason: false,
+    isOffered: (canary) =>
+      isAnalysed(canary) && !canary.pending && !activeRollback(canary) && canary.controller !== "Argo Rollouts",
+  },
+  {
+    name: "release",
+    label: "End the rollback",
+    needsReason: false,
+    isOffered: (canary) => activeRollback(canary) !== undefined,
+  },
+  {
+    name: "revert",
+    label: "Bring the last version back",
+    needsReason: false,
+    isOffered: (canary) =>
+      PROMOTED.includes(canary.phase) || [canary.health.command, canary.next].some((one) => actionOf(one) === "revert"),
+  },
 ];
 
 /** A release keeps this name when a record ties it to its pod template. */
@@ -61,14 +98,24 @@ export function Actions({ canary, session, done }: { canary: Canary; session: Se
   if (permitted.length === 0) return null;
   const offered = permitted.filter((one) => one.isOffered(canary));
   // The next step comes first. The alternative comes last, with the condition for it.
-  const { command, alternative } = canary.health, next = actionOf(command), other = actionOf(alternative?.command);
+  const { command, alternative } = canary.health;
+  const next = actionOf(command);
+  const other = actionOf(alternative?.command);
   offered.sort((one, another) => Number(another.name === next) - Number(one.name === next));
+  const emphasisOf = (action: Action) => {
+    if (action.name === "rollback") return "danger";
+    return action.name === next ? "primary" : "";
+  };
   const button = (one: Action) => (
-    <button key={one.name} type="button" class={one.name === "rollback" ? "danger" : one.name === next ? "primary" : ""}
+    <button
+      key={one.name}
+      type="button"
+      class={emphasisOf(one)}
       onClick={(event) => {
         opener.current = event.currentTarget;
         setQuestion(askAbout(one, canary));
-      }}>
+      }}
+    >
       {one.label}
     </button>
   );
@@ -76,14 +123,30 @@ export function Actions({ canary, session, done }: { canary: Canary; session: Se
   return (
     <div class="actions">
       {offered.filter((one) => one.name !== other).map(button)}
-      {offered.filter((one) => one.name === other).map((one) => <p key={one.name} class="quiet">{alternative!.condition} {button(one)}</p>)}
-      <p ref={status} key="result" role="status" tabIndex={-1}>{isCurrent && <Text text={result.message} quotes={[result.reason]} />}</p>
-      {question && <Dialog key={`${question.action.name} ${question.release}`} question={question} canary={canary}
-        actions={permitted} ask={setQuestion} close={(closed, reason = "") => {
-          setQuestion(null);
-          setResult(closed && { ...closed, reason });
-          done();
-        }} />}
+      {offered
+        .filter((one) => one.name === other)
+        .map((one) => (
+          <p key={one.name} class="quiet">
+            {alternative!.condition} {button(one)}
+          </p>
+        ))}
+      <p ref={status} key="result" role="status" tabIndex={-1}>
+        {isCurrent && <Text text={result.message} quotes={[result.reason]} />}
+      </p>
+      {question && (
+        <Dialog
+          key={`${question.action.name} ${question.release}`}
+          question={question}
+          canary={canary}
+          actions={permitted}
+          ask={setQuestion}
+          close={(closed, reason = "") => {
+            setQuestion(null);
+            setResult(closed && { ...closed, reason });
+            done();
+          }}
+        />
+      )}
     </div>
   );
 }

@@ -17,7 +17,11 @@ const SIGNED_OUT = "This page is no longer signed in";
 const INVISIBLE = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
 export class RequestError extends Error {
-  constructor(readonly status: number, message: string, readonly offer?: Offer) {
+  constructor(
+    readonly status: number,
+    message: string,
+    readonly offer?: Offer,
+  ) {
     super(message);
   }
 }
@@ -35,20 +39,27 @@ export function nameLocalServer(): void {
 export async function request<T>(path: string, body?: unknown, seconds = READ_SECONDS): Promise<T> {
   // The page's own URL can have a password in it, which fetch() refuses; `origin` has none.
   const url = new URL(path, location.origin);
-  const options: RequestInit = body === undefined ? { priority: "low" } : {
-    method: "POST",
-    headers: { "Content-Type": "application/json" },
-    body: JSON.stringify(body),
-    priority: "high", // an action goes before the reads that wait for a connection
-  };
+  const options: RequestInit =
+    body === undefined
+      ? { priority: "low" }
+      : {
+          method: "POST",
+          headers: { "Content-Type": "application/json" },
+          body: JSON.stringify(body),
+          priority: "high", // an action goes before the reads that wait for a connection
+        };
   const signal = AbortSignal.timeout(seconds * 1000);
-  let response: Response, text: string;
+  let response: Response;
+  let text: string;
   try {
     // With the cache, a browser sends equal requests of several tabs one after the other.
     response = await fetch(url, { credentials: "same-origin", cache: "no-store", signal, ...options });
     text = await response.text();
   } catch {
-    throw new RequestError(0, signal.aborted ? `${server} has not answered within ${seconds} s.` : `${server} does not answer.${remedy}`);
+    throw new RequestError(
+      0,
+      signal.aborted ? `${server} has not answered within ${seconds} s.` : `${server} does not answer.${remedy}`,
+    );
   }
   let document;
   try {
@@ -56,7 +67,12 @@ export async function request<T>(path: string, body?: unknown, seconds = READ_SE
   } catch {
     throw new RequestError(response.status, `${server} answered with status ${response.status}.`);
   }
-  if (!response.ok) throw new RequestError(response.status, document.problem ?? document.error ?? `Status ${response.status}`, document.offer);
+  if (!response.ok)
+    throw new RequestError(
+      response.status,
+      document.problem ?? document.error ?? `Status ${response.status}`,
+      document.offer,
+    );
   return document;
 }
 
@@ -99,12 +115,21 @@ class Live {
     this.isAsking = true;
     clearTimeout(this.timer);
     // A browser stops the timers of a tab in the background, and a computer sleeps.
-    if (this.last && !document.hidden && serverTime() - Date.parse(this.last.now) > 2 * HIDDEN_POLL_MS) this.lose(NO_DATA, "This page was not active. It keeps trying");
+    if (this.last && !document.hidden && serverTime() - Date.parse(this.last.now) > 2 * HIDDEN_POLL_MS)
+      this.lose(NO_DATA, "This page was not active. It keeps trying");
     try {
-      this.receive(await request<Changes>(`/api/v1/changes?after=${this.last?.position ?? 0}`, undefined, CHANGES_SECONDS));
+      this.receive(
+        await request<Changes>(`/api/v1/changes?after=${this.last?.position ?? 0}`, undefined, CHANGES_SECONDS),
+      );
     } catch (error) {
       const { status, message } = error as RequestError;
-      if (status === 401) this.lose(SIGNED_OUT, remedy ? `${server} has started again, with a new secret. Open the address that it has printed` : "Load the page again, and sign in");
+      if (status === 401)
+        this.lose(
+          SIGNED_OUT,
+          remedy
+            ? `${server} has started again, with a new secret. Open the address that it has printed`
+            : "Load the page again, and sign in",
+        );
       else this.lose(NO_DATA, `${message} The page keeps trying`);
     }
     this.isAsking = false;
@@ -122,7 +147,7 @@ class Live {
   }
 
   private lose(headline: string, detail: string): void {
-    const since = this.last?.doubt?.kind === "outdated" ? this.last.doubt.since : this.last?.now ?? null;
+    const since = this.last?.doubt?.kind === "outdated" ? this.last.doubt.since : (this.last?.now ?? null);
     const doubt: Doubt = { kind: "no-answer", headline, detail, since };
     this.set({ isKnown: true, doubt, warning: null });
   }
@@ -157,13 +182,19 @@ export interface Loaded<T> {
  * The answer for a path. It is read again when one of `canaries` (default: any) changes, and every `everySeconds`.
  * While another path is loading, the old answer stays.
  */
-export function useAnswer<T>(path: string | null, { canary, everySeconds = 30 }:
-    { canary?: string; everySeconds?: number } = {}): Loaded<T> {
+export function useAnswer<T>(
+  path: string | null,
+  { canary, everySeconds = 30 }: { canary?: string; everySeconds?: number } = {},
+): Loaded<T> {
   const [state, setState] = useState<{ data: T | null; error: RequestError | null }>({ data: null, error: null });
   const reload = useRef(() => {});
   useEffect(() => {
     if (path === null) return;
-    let ended = false, running = false, again = false, last = 0, timer = 0;
+    let ended = false;
+    let running = false;
+    let again = false;
+    let last = 0;
+    let timer = 0;
     const load = async (): Promise<void> => {
       if (running) {
         again = true;

@@ -4,7 +4,8 @@ import "uplot/dist/uPlot.min.css";
 import { clock } from "./format";
 import type { Pair, Points } from "./types";
 
-const WIDTH = 120, HEIGHT = 28;
+const WIDTH = 120;
+const HEIGHT = 28;
 
 const LATE_POINTS = 4; // Prometheus can be some scrapes behind.
 
@@ -30,21 +31,47 @@ export function beforeRollback(pair: Pair | undefined, side: "canary" | "stable"
  * `isStored`: the points arrive only with each write of the record, so the last ones count.
  * `isPromoted`: the side of the canary has all requests since its promotion.
  */
-export function Sparkline({ label, pair, format, least, isPast, isStored = false, isPromoted = false }:
-    { label: string; pair: Pair; format: (value: number) => string; least: number; isPast: boolean; isStored?: boolean; isPromoted?: boolean }) {
+export function Sparkline({
+  label,
+  pair,
+  format,
+  least,
+  isPast,
+  isStored = false,
+  isPromoted = false,
+}: {
+  label: string;
+  pair: Pair;
+  format: (value: number) => string;
+  least: number;
+  isPast: boolean;
+  isStored?: boolean;
+  isPromoted?: boolean;
+}) {
   const value = (side: "canary" | "stable") => (isPast || isStored ? beforeRollback(pair, side) : newest(pair[side]));
-  const canary = value("canary"), stable = value("stable");
-  if (canary === null && stable === null) return <div class="spark"><span class="name">{label}</span> <span class="quiet">no data</span></div>;
+  const canary = value("canary");
+  const stable = value("stable");
+  if (canary === null && stable === null)
+    return (
+      <div class="spark">
+        <span class="name">{label}</span> <span class="quiet">no data</span>
+      </div>
+    );
   const top = Math.max(least, ...[...(pair.canary ?? []), ...(pair.stable ?? [])].map((value) => value ?? 0));
   return (
     <div class="spark">
-      <span class="name">{label}{isPast && " before the rollback"}</span>
+      <span class="name">
+        {label}
+        {isPast && " before the rollback"}
+      </span>
       <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
         <path class="stable" d={line(pair.stable, top)} />
         <path class="canary" d={line(pair.canary, top)} />
       </svg>
       <span class="values">
-        <span class="canary">{isPromoted ? "Promoted" : "Canary"} {canary === null ? "–" : format(canary)}</span>
+        <span class="canary">
+          {isPromoted ? "Promoted" : "Canary"} {canary === null ? "–" : format(canary)}
+        </span>
         {!isPromoted && <span class="stable">Stable {stable === null ? "–" : format(stable)}</span>}
       </span>
     </div>
@@ -54,16 +81,19 @@ export function Sparkline({ label, pair, format, least, isPast, isStored = false
 function line(points: Points, top: number): string {
   if (points === null) return "";
   let pen = "M";
-  return points.map((value, index) => {
-    if (value === null) {
-      pen = "M";
-      return "";
-    }
-    const x = (index / Math.max(1, points.length - 1)) * WIDTH, y = HEIGHT - 1 - (value / top) * (HEIGHT - 2);
-    const part = `${pen}${x.toFixed(1)} ${y.toFixed(1)}`;
-    pen = "L";
-    return part;
-  }).join("");
+  return points
+    .map((value, index) => {
+      if (value === null) {
+        pen = "M";
+        return "";
+      }
+      const x = (index / Math.max(1, points.length - 1)) * WIDTH;
+      const y = HEIGHT - 1 - (value / top) * (HEIGHT - 2);
+      const part = `${pen}${x.toFixed(1)} ${y.toFixed(1)}`;
+      pen = "L";
+      return part;
+    })
+    .join("");
 }
 
 export interface Line {
@@ -85,12 +115,28 @@ export interface Mark {
   tone: string;
 }
 
-export const AXIS_WIDTH = 64, CHART_RIGHT = 30;
+export const AXIS_WIDTH = 64,
+  CHART_RIGHT = 30;
 const CURSOR = uPlot.sync("time");
 
 /** One chart of several on the same time axis. */
-export function Chart({ title, times, lines, markers, format, height = 130, least = 0, isPast = false, hidesNewest = false }: {
-  title: string; times: number[]; lines: Line[]; markers: Mark[]; format: (value: number) => string; height?: number;
+export function Chart({
+  title,
+  times,
+  lines,
+  markers,
+  format,
+  height = 130,
+  least = 0,
+  isPast = false,
+  hidesNewest = false,
+}: {
+  title: string;
+  times: number[];
+  lines: Line[];
+  markers: Mark[];
+  format: (value: number) => string;
+  height?: number;
   least?: number; // the axis shows at least this value, so that noise looks like noise
   isPast?: boolean; // the canary is rolled back
   hidesNewest?: boolean;
@@ -107,26 +153,47 @@ export function Chart({ title, times, lines, markers, format, height = 130, leas
     const element = holder.current!;
     const css = getComputedStyle(element);
     const colour = (name: string) => css.getPropertyValue(`--${name}`).trim();
-    const axis = { stroke: colour("quiet"), grid: { stroke: colour("line"), width: 1 }, ticks: { show: false }, font: "11px system-ui" };
-    const chart = new uPlot({
-      width: element.clientWidth, height,
-      padding: [8, CHART_RIGHT, 0, 0],
-      legend: { show: false },
-      cursor: { sync: { key: CURSOR.key }, y: false, drag: { x: false, y: false }, points: { size: 6 } },
-      scales: { y: { range: (_, _low, high) => [0, Math.max(least, high * 1.1) || 1] } },
-      axes: [
-        { ...axis, size: 22, space: 70, values: "{HH}:{mm}:{ss}" },
-        { ...axis, size: AXIS_WIDTH, space: 30, values: (_, values) => values.map((value) => latest.current.format(value)) },
-      ],
-      series: [{}, ...lines.map((one) => ({
-        stroke: colour(one.side), width: one.side === "canary" ? 2 : 1.5, dash: DASHES[one.style ?? "solid"],
-        points: { show: false }, paths: one.stepped ? uPlot.paths.stepped!({ align: 1 }) : undefined,
-      }))],
-      hooks: {
-        draw: [(self) => drawMarkers(self, latest.current.markers, colour)],
-        setCursor: [(self) => setIndex(self.cursor.idx ?? null)],
+    const axis = {
+      stroke: colour("quiet"),
+      grid: { stroke: colour("line"), width: 1 },
+      ticks: { show: false },
+      font: "11px system-ui",
+    };
+    const chart = new uPlot(
+      {
+        width: element.clientWidth,
+        height,
+        padding: [8, CHART_RIGHT, 0, 0],
+        legend: { show: false },
+        cursor: { sync: { key: CURSOR.key }, y: false, drag: { x: false, y: false }, points: { size: 6 } },
+        scales: { y: { range: (_, _low, high) => [0, Math.max(least, high * 1.1) || 1] } },
+        axes: [
+          { ...axis, size: 22, space: 70, values: "{HH}:{mm}:{ss}" },
+          {
+            ...axis,
+            size: AXIS_WIDTH,
+            space: 30,
+            values: (_, values) => values.map((value) => latest.current.format(value)),
+          },
+        ],
+        series: [
+          {},
+          ...lines.map((one) => ({
+            stroke: colour(one.side),
+            width: one.side === "canary" ? 2 : 1.5,
+            dash: DASHES[one.style ?? "solid"],
+            points: { show: false },
+            paths: one.stepped ? uPlot.paths.stepped!({ align: 1 }) : undefined,
+          })),
+        ],
+        hooks: {
+          draw: [(self) => drawMarkers(self, latest.current.markers, colour)],
+          setCursor: [(self) => setIndex(self.cursor.idx ?? null)],
+        },
       },
-    }, [times, ...lines.map((one) => one.points ?? times.map(() => null))] as uPlot.AlignedData, element);
+      [times, ...lines.map((one) => one.points ?? times.map(() => null))] as uPlot.AlignedData,
+      element,
+    );
     plot.current = chart;
     const observer = new ResizeObserver(() => chart.setSize({ width: element.clientWidth, height }));
     observer.observe(element);
@@ -142,7 +209,8 @@ export function Chart({ title, times, lines, markers, format, height = 130, leas
 
   const value = ({ points, before, present = points }: Line) => {
     if (hidesNewest && index === null) return "";
-    const found = index !== null ? points?.[index] ?? null : isPast ? before ?? null : newest(present);
+    const withoutCursor = isPast ? (before ?? null) : newest(present);
+    const found = index === null ? withoutCursor : (points?.[index] ?? null);
     return found === null ? "–" : format(found);
   };
   return (
@@ -151,11 +219,18 @@ export function Chart({ title, times, lines, markers, format, height = 130, leas
         <h3>{title}</h3>
         {(Object.keys(SIDES) as Line["side"][]).map((side) => {
           const shown = lines.filter((one) => one.side === side);
-          return shown.length > 0 && <span key={side} class={`series ${side}`}>
-            {shown.length > 1 && SIDES[side]}
-            {shown.map((one) => <span key={one.name} class={`line ${one.style ?? "solid"}`}>
-              {shown.length > 1 ? one.name : `${SIDES[side]} ${one.name ?? ""}`} <b>{value(one)}</b></span>)}
-          </span>;
+          return (
+            shown.length > 0 && (
+              <span key={side} class={`series ${side}`}>
+                {shown.length > 1 && SIDES[side]}
+                {shown.map((one) => (
+                  <span key={one.name} class={`line ${one.style ?? "solid"}`}>
+                    {shown.length > 1 ? one.name : `${SIDES[side]} ${one.name ?? ""}`} <b>{value(one)}</b>
+                  </span>
+                ))}
+              </span>
+            )
+          );
         })}
         {isPast && index === null && <span class="quiet">before the rollback</span>}
         {index !== null && times[index] !== undefined && <span class="quiet at">{clock(times[index] * 1000)}</span>}

@@ -5,11 +5,11 @@ export const STATES: Record<State, { label: string; tone: "bad" | "warn" | "acti
   "action-required": { label: "Action required", tone: "bad", sign: "!" },
   "rolling-back": { label: "Rolling back", tone: "bad", sign: "↓" },
   "rolled-back": { label: "Rolled back", tone: "warn", sign: "✕" },
-  "blocked": { label: "Blocked", tone: "warn", sign: "!" },
+  blocked: { label: "Blocked", tone: "warn", sign: "!" },
   "waiting-for-approval": { label: "Needs approval", tone: "warn", sign: "?" },
-  "paused": { label: "Paused", tone: "warn", sign: "‖" },
-  "progressing": { label: "In analysis", tone: "active", sign: "↑" },
-  "idle": { label: "No analysis", tone: "quiet", sign: "✓" },
+  paused: { label: "Paused", tone: "warn", sign: "‖" },
+  progressing: { label: "In analysis", tone: "active", sign: "↑" },
+  idle: { label: "No analysis", tone: "quiet", sign: "✓" },
 };
 
 /** Red is for canaries that affect users now. */
@@ -49,7 +49,12 @@ export function clock(time: string | number): string {
 }
 
 export function timeOfDay(time: string | number): string {
-  return new Date(time).toLocaleTimeString(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", hour12: false });
+  return new Date(time).toLocaleTimeString(undefined, {
+    hour: "2-digit",
+    minute: "2-digit",
+    second: "2-digit",
+    hour12: false,
+  });
 }
 
 /** The abbreviation of the time zone in which `clock` writes this time. */

@@ -32,19 +32,32 @@ function App() {
     if (subject) document.title = `${doubt ? `${doubt.headline} – ` : ""}${subject} – Pullback`;
   }, [subject, doubt?.headline]);
   useEffect(() => scrollTo(0, 0), [subject]);
-  return <>
-    <header class="top">
-      <a class="brand" href="#/"><img src="icon.svg" alt="" width="24" height="24" /> Pullback</a>
-      {session?.cluster && <span class="quiet">{session.cluster}</span>}
-      <ConnectionStatus />
-      {session?.user && <span class="quiet">{session.user}</span>}
-    </header>
-    <div class="headlines"><Headline /></div>
-    <Announcements />
-    {kind === "canaries" && namespace && name ? <CanaryPage key={subject} namespace={namespace} name={name} session={session} />
-      : kind === "rollbacks" && namespace && name ? <RollbackPage key={subject} namespace={namespace} name={name} session={session} />
-      : <OverviewPage query={new URLSearchParams(query)} />}
-  </>;
+  const choosePage = () => {
+    if (kind === "canaries" && namespace && name) {
+      return <CanaryPage key={subject} namespace={namespace} name={name} session={session} />;
+    }
+    if (kind === "rollbacks" && namespace && name) {
+      return <RollbackPage key={subject} namespace={namespace} name={name} session={session} />;
+    }
+    return <OverviewPage query={new URLSearchParams(query)} />;
+  };
+  return (
+    <>
+      <header class="top">
+        <a class="brand" href="#/">
+          <img src="icon.svg" alt="" width="24" height="24" /> Pullback
+        </a>
+        {session?.cluster && <span class="quiet">{session.cluster}</span>}
+        <ConnectionStatus />
+        {session?.user && <span class="quiet">{session.user}</span>}
+      </header>
+      <div class="headlines">
+        <Headline />
+      </div>
+      <Announcements />
+      {choosePage()}
+    </>
+  );
 }
 
 /** A person can type any address. */
@@ -64,11 +77,22 @@ function Announcements() {
   useEffect(() => {
     if (data === null) return;
     const now = new Map(data.canaries.map((one) => [`${one.namespace}/${one.name}`, one.health.state]));
-    const news = data.canaries.filter((one) => known.current && known.current.get(`${one.namespace}/${one.name}`) !== one.health.state);
+    const news = data.canaries.filter(
+      (one) => known.current && known.current.get(`${one.namespace}/${one.name}`) !== one.health.state,
+    );
     known.current = now;
-    if (news.length) setText(news.map((one) => `${one.namespace}/${one.name}: ${STATES[one.health.state].label}. ${one.health.why}`).join(" "));
+    if (news.length)
+      setText(
+        news
+          .map((one) => `${one.namespace}/${one.name}: ${STATES[one.health.state].label}. ${one.health.why}`)
+          .join(" "),
+      );
   }, [data]);
-  return <p class="announcement" role="alert">{text}</p>;
+  return (
+    <p class="announcement" role="alert">
+      {text}
+    </p>
+  );
 }
 
 live.start();

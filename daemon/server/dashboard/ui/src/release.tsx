@@ -14,26 +14,48 @@ export function Stages({ canary }: { canary: Canary }) {
       {canary.stages.map(({ weight, soak, state }) => {
         const left = state === "current" && soak > 0 && canary.stage?.left;
         const note = left ? `${duration(left)} left` : NOTES[state] || (soak > 0 && duration(soak));
-        return <li key={weight} class={state} aria-current={state === "current" ? "step" : undefined}><b>{percent(weight)}</b> {note}</li>;
+        return (
+          <li key={weight} class={state} aria-current={state === "current" ? "step" : undefined}>
+            <b>{percent(weight)}</b> {note}
+          </li>
+        );
       })}
     </ol>
   );
 }
 
 export function Pods({ canary, path }: { canary: Canary; path: string }) {
-  const { data } = useAnswer<PodList>(`${path}/pods`, { canary: `${canary.namespace}/${canary.name}`, everySeconds: 5 });
+  const { data } = useAnswer<PodList>(`${path}/pods`, {
+    canary: `${canary.namespace}/${canary.name}`,
+    everySeconds: 5,
+  });
   if (data === null) return null;
   const versions = { canary: `Canary ${canary.versionName ?? ""}`, stable: `Stable ${canary.stableName ?? ""}` };
   return (
     <section aria-labelledby="pods">
       <h2 id="pods">Pods</h2>
-      {data.pods.length === 0 ? <p class="quiet"><Text text={data.problem ?? "Neither version has pods."} /></p>
-        : <Table head={["Pod", "Version", "State", "Restarts", "Created"]} rows={data.pods.map((one) => ({
-          key: one.name,
-          cells: [one.name, versions[one.role],
-            <span class={`tag ${one.ready ? "good" : "bad"}`}>{one.state}{one.state === "Running" && !one.ready && ", not ready"}</span>,
-            one.restarts, <Ago time={one.created} />],
-        }))} />}
+      {data.pods.length === 0 ? (
+        <p class="quiet">
+          <Text text={data.problem ?? "Neither version has pods."} />
+        </p>
+      ) : (
+        <Table
+          head={["Pod", "Version", "State", "Restarts", "Created"]}
+          rows={data.pods.map((one) => ({
+            key: one.name,
+            cells: [
+              one.name,
+              versions[one.role],
+              <span class={`tag ${one.ready ? "good" : "bad"}`}>
+                {one.state}
+                {one.state === "Running" && !one.ready && ", not ready"}
+              </span>,
+              one.restarts,
+              <Ago time={one.created} />,
+            ],
+          }))}
+        />
+      )}
     </section>
   );
 }

@@ -13,17 +13,29 @@ export function Text({ text, quotes = [] }: { text: string; quotes?: (string | n
   let end = 0;
   for (const { 0: whole, 1: command, 2: day, 3: time, index } of text.matchAll(MARKED)) {
     if (isQuoted(text, index, quotes)) continue;
-    parts.push(text.slice(end, index), command ? <code>{command}</code> : <LocalTime day={day} time={time!} written={whole} />);
+    parts.push(
+      text.slice(end, index),
+      command ? <code>{command}</code> : <LocalTime day={day} time={time!} written={whole} />,
+    );
     end = index + whole.length;
   }
-  return <>{parts}{text.slice(end)}</>;
+  return (
+    <>
+      {parts}
+      {text.slice(end)}
+    </>
+  );
 }
 
 function LocalTime({ day, time, written }: { day: string | undefined; time: string; written: string }) {
   // Without a day, today only selects the offset of the zone.
   const moment = `${day ?? new Date(serverTime()).toISOString().slice(0, 10)}T${time}Z`;
   if (Number.isNaN(Date.parse(moment))) return <>{written}</>;
-  return <span title={written}>{day ? clock(moment) : timeOfDay(moment)} {timeZone(moment)}</span>;
+  return (
+    <span title={written}>
+      {day ? clock(moment) : timeOfDay(moment)} {timeZone(moment)}
+    </span>
+  );
 }
 
 function isQuoted(text: string, index: number, quotes: (string | null)[]): boolean {
@@ -46,5 +58,8 @@ export function withoutCode(text: string): string {
 
 /** A finding of Pullback without the probability of a false alarm, which only the table of checks shows. */
 export function withoutStatistics(text: string): string {
-  return text.replace(/; (if requests fail independently, )?a false alarm (this strong )?happens once in [\d,]+ revisions at most/, "");
+  return text.replace(
+    /; (if requests fail independently, )?a false alarm (this strong )?happens once in [\d,]+ revisions at most/,
+    "",
+  );
 }

@@ -7,21 +7,56 @@ import type { Canary, Health } from "./types";
 
 export function Headline() {
   const { doubt, warning } = useTrust();
-  return <>
-    {doubt && <section class={`doubt ${doubt.kind === "loading" ? "warn" : "bad"}`} role="alert" aria-label="Warning about this page">
-      <h1>{doubt.headline}</h1>
-      {doubt.since && <p>Since <Clock time={doubt.since} /> {timeZone(doubt.since)}, <b><Ago time={doubt.since} /></b></p>}
-      <p><Text text={doubt.detail.replace(/^./, (first) => first.toUpperCase())} />.</p>
-    </section>}
-    {warning && <p class="notice warn"><Text text={warning} /></p>}
-  </>;
+  return (
+    <>
+      {doubt && (
+        <section
+          class={`doubt ${doubt.kind === "loading" ? "warn" : "bad"}`}
+          role="alert"
+          aria-label="Warning about this page"
+        >
+          <h1>{doubt.headline}</h1>
+          {doubt.since && (
+            <p>
+              Since <Clock time={doubt.since} /> {timeZone(doubt.since)},{" "}
+              <b>
+                <Ago time={doubt.since} />
+              </b>
+            </p>
+          )}
+          <p>
+            <Text text={doubt.detail.replace(/^./, (first) => first.toUpperCase())} />.
+          </p>
+        </section>
+      )}
+      {warning && (
+        <p class="notice warn">
+          <Text text={warning} />
+        </p>
+      )}
+    </>
+  );
 }
 
 export function ConnectionStatus() {
   const { isKnown, doubt } = useTrust();
-  if (!isKnown) return <span class="connection" role="status">Connecting…</span>;
-  if (doubt === null) return <span class="connection live" role="status">Live</span>;
-  return <span class="connection lost" role="status">{doubt.kind === "no-answer" ? "No connection" : doubt.headline}</span>;
+  if (!isKnown)
+    return (
+      <span class="connection" role="status">
+        Connecting…
+      </span>
+    );
+  if (doubt === null)
+    return (
+      <span class="connection live" role="status">
+        Live
+      </span>
+    );
+  return (
+    <span class="connection lost" role="status">
+      {doubt.kind === "no-answer" ? "No connection" : doubt.headline}
+    </span>
+  );
 }
 
 /** The server leaves its assurances out while it has a doubt. From an answer that has become old, the page removes them. */
@@ -37,7 +72,9 @@ export function oldCanary(canary: Canary): Canary {
     ...canary,
     health: oldHealth(canary.health),
     verdict: verdict?.state === "healthy" ? { ...verdict, isCurrent: false } : verdict,
-    protection: protection.signals.length === 0 ? protection
-      : { state: "unknown", signals: [], detail: "this page has no current data", fix: null, coverage: null },
+    protection:
+      protection.signals.length === 0
+        ? protection
+        : { state: "unknown", signals: [], detail: "this page has no current data", fix: null, coverage: null },
   };
 }

@@ -1,7 +1,13 @@
 // The documents of /api/v1. docs/reference/http-api.md describes them.
 
 export type State =
-  | "action-required" | "rolling-back" | "rolled-back" | "blocked" | "waiting-for-approval" | "paused" | "progressing"
+  | "action-required"
+  | "rolling-back"
+  | "rolled-back"
+  | "blocked"
+  | "waiting-for-approval"
+  | "paused"
+  | "progressing"
   | "idle";
 
 export interface Health {
@@ -127,15 +133,25 @@ export interface Canary extends CanaryRow {
   stableName: string | null;
   configChanges: string[];
   next: string | null;
-  protection: { state: string; signals: string[]; detail: string; fix: string | null;
+  protection: {
+    state: string;
+    signals: string[];
+    detail: string;
+    fix: string | null;
     coverage: { protocol: string; sees: string[]; misses: string[]; remedy: string | null; text: string } | null;
-    limits?: string[] };
+    limits?: string[];
+  };
   steps: number[];
   stages: { weight: number; soak: number; state: "passed" | "current" | "failed" | "ahead" }[];
   gates: Record<string, GateAnswer & { answered: GateAnswer | null }>;
   paused: boolean;
   freeze: { by: string; reason: string; holds: boolean; broken: string | null } | null;
-  verdict: { state: "healthy" | "unknown" | "suspect" | "failing"; evidence: string; at: string; isCurrent: boolean } | null;
+  verdict: {
+    state: "healthy" | "unknown" | "suspect" | "failing";
+    evidence: string;
+    at: string;
+    isCurrent: boolean;
+  } | null;
   hold: { since: string; evidence: string; noReadyPod: boolean } | null;
   revisions: Revision[];
   rollbacks: Rollback[];
@@ -174,7 +190,11 @@ export interface Rollback {
   cleanup: { state: string; detail: string; at: string } | null;
   followUps: { kind: string; name: string; state: string; detail: string; at: string }[];
   notices: {
-    channel: string; pending: string[]; delivered: string[]; rejected: string[]; deliveredAt: string | null;
+    channel: string;
+    pending: string[];
+    delivered: string[];
+    rejected: string[];
+    deliveredAt: string | null;
     error: string | null;
   }[];
   message: string;
