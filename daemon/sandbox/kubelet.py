@@ -31,7 +31,8 @@ _COUNTERS = ("replicas", "updatedReplicas", "readyReplicas", "availableReplicas"
 
 @dataclass(frozen=True, slots=True)
 class _Fault:
-    """Pods that are not ready: of one template, or (``others``) of all other templates. ``pods`` is their maximum."""
+    """Says which pods do not become ready: those of one template, or with ``others`` those of all other templates.
+    ``pods`` is their maximum number."""
 
     template: str
     others: bool = False
@@ -68,7 +69,8 @@ class FakeKubelet:
         ssl: tls.SSLContext | bool = True,
         replica_sets: bool = False,
     ) -> None:
-        """With ``replica_sets``, it also creates a ReplicaSet for each pod template, for `kubectl rollout undo`."""
+        """With ``replica_sets``, the simulator also creates a ReplicaSet for each pod template, which ``kubectl rollout
+        undo`` needs."""
         self._api = ApiClient(api_url, agent="kube-controller-manager", headers=headers, ssl=ssl)
         self._history = RevisionHistory(self._api) if replica_sets else None
         self._namespaces = tuple(namespaces)
@@ -176,6 +178,7 @@ class FakeKubelet:
         new_broken = self._broken(body, template, replicas)
         old = pods.count - self._broken(body, pods.template, pods.count) if pods.template != template else 0
         since = pods.since if pods.template == template and pods.count else self._now()
+
         if old > 0 and new_broken > 0 and replicas > 0:
             counts = _count_stuck_rollout(replicas)
             if pods.complete:
@@ -188,6 +191,7 @@ class FakeKubelet:
             counts = {"replicas": replicas, "updated": replicas, "ready": ready}
             complete = ready == replicas or (pods.template == template and pods.complete and replicas > 0)
             self._pods[uid] = _Pods(template, replicas, since, complete)
+
         conditions = self._conditions(body, counts["ready"], replicas, since, complete=complete)
         if complete and pods.template != template:
             conditions[0]["lastUpdateTime"] = self._timestamp()  # a whole rollout has happened since the last status
@@ -207,16 +211,19 @@ class FakeKubelet:
         conditions = (body.get("status") or {}).get("conditions") or ()
         before = {condition["type"]: condition for condition in conditions}
         deadline = int(body["spec"].get("progressDeadlineSeconds", DEFAULT_PROGRESS_DEADLINE_SECONDS))
+
         if complete:
             progressing = ("True", "NewReplicaSetAvailable")
         elif since + timedelta(seconds=deadline * self._second) < self._now():
             progressing = ("False", "ProgressDeadlineExceeded")
         else:
             progressing = ("True", "ReplicaSetUpdated")
+
         if ready >= replicas - math.floor(replicas * MAX_UNAVAILABLE):
             available = ("True", "MinimumReplicasAvailable")
         else:
             available = ("False", "MinimumReplicasUnavailable")
+
         return [
             self._condition(before.get("Progressing"), "Progressing", *progressing),
             self._condition(before.get("Available"), "Available", *available),
@@ -284,6 +291,7 @@ class RevisionHistory:
         replica_sets = [
             one for one in (await self._api.get(path)).get("items") or () if _is_owned(one, metadata["uid"])
         ]
+
         newest = max((_number(one) for one in replica_sets), default=0)
         found = next((one for one in replica_sets if _template(one) == template), None)
         if found is None:
@@ -296,6 +304,7 @@ class RevisionHistory:
             await self._api.merge(f"{path}/{found['metadata']['name']}", change)
         else:
             number = newest
+
         if (metadata.get("annotations") or {}).get(REVISION) != str(number):
             try:
                 await self._api.merge(
@@ -313,6 +322,7 @@ def _replica_set(body: MutableJson, number: int) -> MutableJson:
     template.setdefault("metadata", {}).setdefault("labels", {})[HASH] = digest
     selector = copy.deepcopy(body["spec"]["selector"])
     selector.setdefault("matchLabels", {})[HASH] = digest
+
     owner = {
         "apiVersion": "apps/v1",
         "kind": "Deployment",

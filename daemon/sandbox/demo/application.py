@@ -19,7 +19,7 @@ from aiohttp import web
 BEHAVIOUR_PATH = "/sandbox/behaviour"
 VERSION_HEADER = "x-app-version"
 PODS = 2
-"""One process stands for the pods of a version. Each request counts for one of them, at random."""
+"""The number of pods of a version. One process stands for all of them, and each request counts for one, at random."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,8 @@ class Application:
     _responses: Counter[tuple[str, int]] = field(default_factory=Counter)
 
     def _must_fail(self) -> bool:
-        """Return whether this request fails. Evenly distributed errors of 0.05: each twentieth request fails."""
+        """Return whether this request fails. With evenly distributed errors and a ratio of 0.05, each twentieth one
+        does."""
         if self.behaviour.random_errors:
             return random.random() < self.behaviour.error_ratio
         self._error_sum += self.behaviour.error_ratio
@@ -70,7 +71,7 @@ class Application:
         return self._format_metrics([str(number) for number in range(PODS)])
 
     async def show_pod_metrics(self, request: web.Request) -> web.Response:
-        """Return the same for the requests of one pod."""
+        """Return the requests of one pod by status in the text format of Prometheus."""
         return self._format_metrics([request.match_info["pod"]])
 
     def _format_metrics(self, pods: list[str]) -> web.Response:

@@ -32,13 +32,13 @@ from daemon.sandbox.programs.packages import AlertingBinaries, AlertingUnavailab
 from daemon.sandbox.programs.processes import StartFailedError
 
 TIMEOUT_SECONDS = 60.0
-"""The timeout for each step."""
+"""How long the demo waits for each step of the rollback."""
 COMPLETION_TIMEOUT_SECONDS = 20.0
-"""The timeout for Flagger to set the phase to Failed."""
+"""How long the demo waits for Flagger to set the phase to Failed."""
 REQUEST_GRACE_SECONDS = 0.25
-"""The time for requests that Envoy received before the routes changed."""
+"""The time in which requests that Envoy received before the routes changed may still reach the canary."""
 OBSERVATION_SECONDS = 4.0
-"""The time in which the canary must not receive requests."""
+"""How long after weight 0 the demo checks that the canary receives no requests."""
 DONE = 0
 FAILED = 1
 INTERRUPTED = 130
@@ -65,9 +65,11 @@ def run_demo(*, keep: bool, alerting: bool, error_share: float) -> int:
         sys.stdout.reconfigure(errors="replace")  # for terminals without Unicode
     console = Console(highlight=False, soft_wrap=True)
     result = DemoResult()
+
     if obstacle := _find_obstacle(alerting=alerting, error_share=error_share):
         console.print(f"[red]The demo cannot start:[/] {escape(obstacle)}")
         return FAILED
+
     try:
         asyncio.run(_demo(console, result, keep=keep, alerting=alerting, error_share=error_share))
     except asyncio.CancelledError:
@@ -103,6 +105,7 @@ async def _demo(console: Console, result: DemoResult, *, keep: bool, alerting: b
         folder = Path(tempfile.mkdtemp(prefix="pullback-demo-"))
         _configure_logging(folder / "logs")
         console.print(f"Starting; logs are in {folder}/logs", markup=False)
+
         try:
             report = partial(console.print, " ", markup=False)
             async with start_stack(folder, binaries, report, load_profile) as stack:
@@ -175,12 +178,14 @@ async def _run_scenario(console: Console, stack: Stack, result: DemoResult, erro
     await asyncio.sleep(warm_up)
     if stack.records():
         result.problems.append("the rollback began before the first error")
+
     console.print(f"[bold]The canary begins to fail: {error_share:.1%} of its responses have status 500[/]")
     async with timings.show_progress(console, stack):
         try:
             await _rollback(stack, result, error_share)
         except TimeoutError as error:
             result.problems.append(str(error))
+
     _check_result(stack, result)
     _print_summary(console, stack, result)
     result.complete = True
@@ -193,10 +198,12 @@ async def _rollback(stack: Stack, result: DemoResult, error_share: float) -> Non
         status, answer = await stack.post_alert()
         if status != 200:
             result.problems.append(f"the response to the alert was {status}: {answer}")
+
     await stack.until(lambda: stack.mesh.find_state_without(CANARY), "weight 0 in Envoy", within=TIMEOUT_SECONDS)
     began = time.monotonic()
     await asyncio.sleep(REQUEST_GRACE_SECONDS)
     result.at_zero = await timings.count_requests(stack)
+
     await stack.until(lambda: stack.status().get("provedAt"), "the proof", within=TIMEOUT_SECONDS)
     with contextlib.suppress(TimeoutError):  # without Flagger, the phase of the Rollback stays Proved
         await stack.until(
@@ -233,6 +240,7 @@ def _print_summary(console: Console, stack: Stack, result: DemoResult) -> None:
     bar = "█" if console.encoding.startswith("utf") else "#"
     for line in timings.build_bar_chart(found, bar):
         console.print(line, markup=False)
+
     tally = stack.load.tally
     console.print(f"\n{tally.failed} of {tally.total} requests failed.")
     before = result.at_zero
@@ -242,6 +250,7 @@ def _print_summary(console: Console, stack: Stack, result: DemoResult) -> None:
             f"Requests before and after weight 0: canary {before.canary} and {after.canary - before.canary}, "
             f"stable {before.stable} and {after.stable - before.stable}."
         )
+
     proof = "; ".join(stack.status().get("proof") or ["none"])
     console.print(f"Rollback: {stack.status().get('phase', 'none')}. Proof: {proof}.", markup=False)
     for problem in result.problems:
@@ -251,7 +260,7 @@ def _print_summary(console: Console, stack: Stack, result: DemoResult) -> None:
 
 
 def _dashboard_url(stack: Stack) -> str:
-    """The address contains the password, so that a click opens the page."""
+    """Return the address of the dashboard. It contains the password, so that a click opens the page."""
     return f"http://pullback:{stack.token}@{stack.daemon_url.removeprefix('http://')}/"
 
 
@@ -274,10 +283,12 @@ async def _keep_running(console: Console, stack: Stack, error_share: float) -> N
         "pullback": f"{pullback} status --config {config}",
         "logs": f"{stack.folder}/logs",
     }
+
     console.print("\n[bold]Everything keeps running. Press Ctrl-C to end it.[/]")
     for name, text in lines.items():
         console.print(f"  {name:<13} {text}", markup=False)
     console.print(f"\n{playground.HELP}", markup=False)
+
     user = playground.Playground(stack, error_share, partial(console.print, markup=False))
     await asyncio.gather(user.follow_input(), user.follow_cluster(), _report_ended_processes(console, stack))
 

@@ -115,7 +115,7 @@ class Load:
         return self._task is not None and not self._task.done()
 
     async def stop(self) -> None:
-        """Stop sending, and cancel running requests. Raises an exception of the generator."""
+        """Stop sending, and cancel running requests. If the generator has failed, this raises its exception."""
         if self._task is None:
             return
         self._task.cancel()

@@ -23,7 +23,8 @@ _SYNC_SECONDS = 0.2
 
 
 class Playground:
-    """The two processes of the application behave like the versions that the two Deployments name."""
+    """Runs the commands that the user types, and makes the two processes of the application behave like the versions
+    that the two Deployments name."""
 
     def __init__(self, stack: Stack, error_share: float, report: Reporter) -> None:
         self._stack = stack
@@ -76,10 +77,12 @@ class Playground:
             await self._update_pod(STABLE, stack.stable_port)
             await self._update_pod(NAME, stack.canary_port)
             version = self._running[NAME]
+
             state = (stack.phase(), stack.weight())
             is_failing = version != shop.NEW and state[1] > 0 and stack.load.tally.first_error_at(version)
             if stack.prometheus is None and is_failing and state == reported:
                 await stack.post_alert(version)  # again and again, as Alertmanager does
+
             if reported not in {None, state}:
                 hint = "; type approve" if state[0] == "WaitingPromotion" else ""
                 self._report(
@@ -110,7 +113,8 @@ class Playground:
 
 
 async def _read_lines() -> AsyncIterator[str]:
-    """The lines of a terminal or pipe. A background job reads none, because the terminal would stop it."""
+    """Yield the lines of standard input, if that is a terminal or a pipe. A background job reads none, because the
+    terminal would stop it."""
     loop = asyncio.get_running_loop()
     is_ready = asyncio.Event()
     with contextlib.suppress(OSError):  # the event loop cannot wait for /dev/null or a file

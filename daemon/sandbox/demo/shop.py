@@ -8,8 +8,9 @@ from daemon.util.parsing.json_types import MutableJson
 NAMESPACE = "shop"
 NAME = "podinfo"
 STABLE = f"{NAME}-primary"
+"""The name of Flagger's Service for the stable version, and of its cluster in Envoy."""
 CANARY = f"{NAME}-canary"
-"""The names of the two Services of Flagger, and of the two clusters of Envoy."""
+"""The name of Flagger's Service for the canary, and of its cluster in Envoy."""
 OLD = "v1"
 NEW = "v2"
 WEIGHT = 10
@@ -41,7 +42,7 @@ def deployment(version: str) -> MutableJson:
 
 
 def pod(workload: MutableJson, port: int, number: int = 0) -> MutableJson:
-    """One pod of a Deployment. Its metrics are on this port of this machine."""
+    """Return one pod of a Deployment. The pod serves its metrics on ``port`` of this machine."""
     name = workload["metadata"]["name"]
     labels = workload["spec"]["template"]["metadata"]["labels"]
     return {

@@ -35,7 +35,8 @@ from daemon.util.parsing.json_types import MutableJson
 
 CHECKOUT = Path(__file__).parents[3]
 _FILES = CHECKOUT if (CHECKOUT / "helm/pullback").is_dir() else Path(__file__).parent / "files"
-"""A wheel has copies of the files that the links in ``files`` lead to."""
+"""The folder with the alert rules, the configuration of Alertmanager and Pullback's CRDs. A wheel has copies of the
+files that the links in ``files`` lead to."""
 RULES = tuple(_FILES / "config/prometheus" / name for name in ("canary-rules.yaml", "watchdog-rules.yaml"))
 ROUTE = _FILES / "config/alertmanager/alertmanager.yaml"
 CRDS = (CHECKOUT / "daemon/sandbox/crds", _FILES / "helm/pullback/crds")
@@ -47,7 +48,8 @@ FLAGGER_SECOND = 0.15
 WINDOW_SCRAPES = 4
 """The window of CanaryHighErrorRate, in scrapes."""
 MIN_ERRORS = 9
-"""Expected errors in that window. To confirm 5% errors, the rules need about 22 in three such windows."""
+"""The least number of errors to expect in one window of CanaryHighErrorRate. To confirm 5% errors, the rules need about
+22 in three such windows."""
 DEFAULT_REQUESTS_PER_SECOND = 150.0
 MAX_REQUESTS_PER_SECOND = 300.0
 MIN_ERROR_SHARE = 0.015
@@ -59,14 +61,14 @@ type Reporter = Callable[[str], None]
 
 @dataclass(frozen=True, slots=True)
 class LoadProfile:
-    """Request rate, scrape interval, weight of the canary, and ``detection.mode``."""
+    """The conditions of one run: request rate, scrape interval, weight of the canary, and ``detection.mode``."""
 
     requests_per_second: float = DEFAULT_REQUESTS_PER_SECOND
     scrape_seconds: float = 1.0
     detection: str = "off"
     weight: int = WEIGHT
     soaks: bool = False
-    """A soak time keeps the weight, instead of a pause."""
+    """Whether a soak time keeps the canary at its weight, instead of a pause."""
 
     @classmethod
     def for_error_share(cls, error_share: float) -> LoadProfile:
@@ -189,15 +191,18 @@ async def start_stack(
         if binaries is not None:
             report(f"Prometheus and Alertmanager ({binaries.source})")
             await _start_alerting(stack, binaries)
+
         report("Pullback")
         _configure(stack)
         await stack.start_daemon()
+
         report("Flagger (simulator)")
         kubelet = FakeKubelet(stack.api.url, namespaces=[NAMESPACE], second=FLAGGER_SECOND, replica_sets=True)
         (await exits.enter_async_context(kubelet)).start()
         timeline = Timeline(stack.record_flagger_event)
         flagger = Flagger(stack.api.url, namespaces=[NAMESPACE], second=FLAGGER_SECOND, timeline=timeline)
         (await exits.enter_async_context(flagger)).start()
+
         await exits.enter_async_context(stack.load)
         await _release_canary(stack, report)
         yield stack
@@ -211,6 +216,7 @@ async def _start_network(
     api = await exits.enter_async_context(KubernetesApi(CRDS, [NAMESPACE]))
     session = await exits.enter_async_context(aiohttp.ClientSession())
     children = await exits.enter_async_context(Children(folder / "logs"))
+
     report("two versions of an application, and Envoy")
     stable_port, canary_port, daemon_port = free_ports(3)
     apps = [
@@ -223,11 +229,13 @@ async def _start_network(
     )
     for child, port in apps:
         await wait_until_ready(child, f"http://127.0.0.1:{port}/", session)
+
     mesh = await exits.enter_async_context(Mesh(api.url, envoy, session, NAMESPACE))
     token = secrets.token_hex(16)
     token_file = folder / "token"
     token_file.write_text(token + "\n", "utf-8")
     token_file.chmod(0o600)
+
     return Stack(
         folder=folder,
         load_profile=load_profile,
@@ -253,12 +261,14 @@ async def _release_canary(stack: Stack, report: Reporter) -> None:
     api.create(shop.deployment(shop.OLD), manager="kubectl")
     api.create(shop.canary(stack.daemon_url, stack.token), manager="kubectl")
     await stack.until(lambda: stack.phase() == "Initialized", "Flagger to initialize the canary")
+
     report(f"version {shop.NEW} is released; Flagger increases its weight")
     release = {"spec": {"template": shop.template(shop.NEW)}}
     api.patch("deployments", NAME, NAMESPACE, release, manager="kubectl")
     for workload, port in ((STABLE, stack.stable_port), (NAME, stack.canary_port)):
         for number in range(application.PODS):
             api.create(shop.pod(api.read("deployments", workload, NAMESPACE) or {}, port, number), manager="kubelet")
+
     weight = stack.load_profile.weight
     await stack.until(lambda: stack.weight() >= weight, f"Flagger to bring the canary to {weight}%")
     stay = {"pullback.dev/profile": _SOAK_PROFILE} if stack.load_profile.soaks else {"pullback.dev/paused": "true"}
@@ -299,6 +309,7 @@ def _configure(stack: Stack) -> None:
         series = 'istio_requests_total{destination_workload="$workload",destination_workload_namespace="$namespace"}'
         query = f"sum(rate({series}[{round(stack.load_profile.window * 1000)}ms]))"
         proof |= {"prometheus_url": stack.prometheus.url, "prometheus_query": query}
+
     port = int(stack.daemon_url.rpartition(":")[2])
     endpoints = {"alertmanager": credentials, "dashboard": credentials, "flagger": {"secret_files": files}}
     stages = [{"weight": weight, "soak": "5s"} for weight in (10, 30)]

@@ -26,7 +26,7 @@ FIRING = "alert firing"
 RECEIVED = "webhook received"
 DECIDED = "decided"
 FOUND = "canary found worse"
-"""By the detection of Pullback, before an alert."""
+"""The step in which Pullback's own detection finds the errors, before an alert does."""
 ZEROED = "weight 0 written"
 ACTIVE = "routes active"
 LAST = "last canary response"
@@ -47,7 +47,7 @@ INTERVALS = (
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One step. ``at`` is in seconds since the epoch, or None if the step has not happened yet."""
+    """One step of a rollback. ``at`` is in seconds since the epoch, or None if the step has not happened yet."""
 
     name: str
     source: str
@@ -73,6 +73,7 @@ def read_steps(stack: Stack) -> list[Step]:
     alert: dict[str, Any] = (stack.record().get("spec") or {}).get("alert") or {}
     zero = stack.mesh.find_state_without(CANARY)
     tally = stack.load.tally
+
     started_at = _epoch(status.get("startedAt"))
     is_detected = (stack.record().get("spec") or {}).get("trigger") == "Detection"
     cause = (
@@ -83,6 +84,7 @@ def read_steps(stack: Stack) -> list[Step]:
             Step(RECEIVED, "Pullback", started_at),
         ]
     )
+
     found = [
         Step(ONSET, "clients", tally.first_error_at(NEW)),
         *cause,
@@ -175,6 +177,7 @@ def build_bar_chart(found: Sequence[Step], bar: str) -> list[str]:
             durations.append((name, f"{first} -> {last}", since, max(until - since, 0.0)))
     if not durations:
         return []
+
     began = durations[0][2]
     longest = max(since + seconds - began for _, _, since, seconds in durations)
     scale = BAR_WIDTH / (longest or 1.0)

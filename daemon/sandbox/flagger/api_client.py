@@ -98,6 +98,7 @@ class ApiClient:
             raise RuntimeError("the client is not open: use `async with`")
         query = {} if method == "GET" else {"fieldManager": self._agent}
         data = None if body is None else json.dumps(body).encode()
+
         try:
             async with self._session.request(
                 method,

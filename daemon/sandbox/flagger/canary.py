@@ -57,7 +57,7 @@ def revision_hash(value: Any) -> str:
 
 @functools.lru_cache(maxsize=1024)
 def _hash_text(text: str) -> str:
-    """Each pass of the simulators hashes the same templates again."""
+    """Return the FNV-1a hash of a text. It is cached, because each pass of the simulators hashes the same templates."""
     state = 0x811C9DC5
     for byte in text.encode():
         state = ((state ^ byte) * 0x01000193) & 0xFFFFFFFF

@@ -28,7 +28,7 @@ class AnalysisChecks:
         self.metrics = metrics
 
     async def run(self, canary: Canary, weight: int) -> bool:
-        """Run all checks. False counts as one failed check.
+        """Run all checks, and return whether they passed. False counts as one failed check.
 
         In the phase WaitingPromotion (iterations -1), the success rate counts also at weight 0.
         """

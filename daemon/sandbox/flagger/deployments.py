@@ -77,6 +77,7 @@ class Deployments:
         target = await self._get(canary, canary.target)
         if await self._api.find(deployment_path(canary.namespace, canary.primary)) is not None:
             return
+
         label, value = _selector(target)
         spec = copy.deepcopy(target["spec"])
         spec["replicas"] = spec.get("replicas") or 1
@@ -97,6 +98,7 @@ class Deployments:
             },
             "spec": spec,
         }
+
         try:
             created = await self._api.create(deployment_path(canary.namespace), body)
         except ApiError as error:
@@ -118,6 +120,7 @@ class Deployments:
                 is not None
             ):
                 continue
+
             body = {
                 "apiVersion": "v1",
                 "kind": "Service",
@@ -141,6 +144,7 @@ class Deployments:
                     ],
                 },
             }
+
             try:
                 await self._api.create(object_path("", "v1", canary.namespace, "services"), body)
             except ApiError as error:
@@ -181,6 +185,7 @@ class Deployments:
         for attempt in range(_PROMOTE_ATTEMPTS):
             target = await self._get(canary, canary.target)
             primary = await self._get(canary, canary.primary)
+
             label, value = _selector(target)
             body = copy.deepcopy(primary)
             for option in ("progressDeadlineSeconds", "minReadySeconds", "revisionHistoryLimit", "strategy"):
@@ -191,6 +196,7 @@ class Deployments:
             body["spec"]["template"] = _primary_template(target, label, f"{value}-primary")
             body["metadata"]["annotations"] = {}
             body["metadata"]["labels"] = {label: f"{value}-primary"}
+
             try:
                 stored = await self._api.replace(deployment_path(canary.namespace, canary.primary), body)
             except ApiError as error:
@@ -230,10 +236,12 @@ def not_ready_reason(found: MutableJson, deadline: timedelta, threshold: int, no
             "waiting for rollout to finish: observed deployment generation less than desired generation",
             False,
         )
+
     conditions = {condition["type"]: condition for condition in status.get("conditions") or ()}
     if (conditions.get("Progressing") or {}).get("reason") == "ProgressDeadlineExceeded":
         return f'deployment "{found["metadata"]["name"]}" exceeded its progress deadline', True
     is_final = "Progressing" in conditions and _is_deadline_exceeded(conditions.get("Available") or {}, deadline, now)
+
     desired = int(found["spec"].get("replicas", 1))
     updated = int(status.get("updatedReplicas", 0))
     pods = int(status.get("replicas", 0))

@@ -43,6 +43,7 @@ class IstioRouter:
         if found is None:
             await self._create(canary, desired)
             return
+
         annotations = dict(FLAGGER_ANNOTATIONS)
         current = found["metadata"].get("annotations") or {}
         for name in (KUBECTL_CONFIGURATION, ORIGINAL_CONFIGURATION):
@@ -51,6 +52,7 @@ class IstioRouter:
         has_other_structure = _comparable(found["spec"]) != _comparable(desired)
         if not has_other_structure and annotations == current and not found["metadata"].get("labels"):
             return
+
         if has_other_structure and KUBECTL_CONFIGURATION not in current:
             annotations[ORIGINAL_CONFIGURATION] = json.dumps(found["spec"], separators=(",", ":"))
         body = copy.deepcopy(found)
@@ -77,7 +79,8 @@ class IstioRouter:
         return read
 
     async def write(self, canary: Canary, weights: Weights) -> None:
-        """Read and replace the object. Only a change between these two requests causes a conflict."""
+        """Write the weights by a read and a replacement of the VirtualService. Only a change between these two requests
+        causes a conflict."""
         found = await self._get(canary)
         body = copy.deepcopy(found)
         body["spec"]["http"] = _spec(canary, weights)["http"]

@@ -56,6 +56,7 @@ class CanaryTick:
         if canary.phase not in ACTIVE_PHASES or canary.phase == WAITING:
             await self._start()
             return
+
         if await self._restart_analysis() or not await self._is_canary_ready():
             return
         if canary.skips_analysis:
@@ -63,6 +64,7 @@ class CanaryTick:
             return
         if await self._run_rollback_webhooks():
             return
+
         if canary.phase == PROMOTING:
             await shift_to_primary(context, canary, weights)
         elif canary.phase == FINALISING:
@@ -75,7 +77,8 @@ class CanaryTick:
             await context.status_writer.set(canary, failedChecks=canary.failed_checks + 1)
 
     async def _bootstrap(self) -> bool:
-        """Create missing objects, and initialize a new canary."""
+        """Create missing objects, and initialize a new canary. Return False while a new canary's primary is not
+        ready."""
         canary = self._canary
         context = self._context
         services = {canary.canary_host: "", canary.primary_host: "-primary"}
@@ -114,6 +117,7 @@ class CanaryTick:
         context = self._context
         if canary.phase in ACTIVE_PHASES:
             return True
+
         template = await context.deployments.template(canary)
         configs = await context.deployments.read_configs(canary, template)
         if canary.phase == FAILED:
@@ -172,7 +176,8 @@ class CanaryTick:
         return True
 
     async def _restart_analysis(self) -> bool:
-        """Restart the analysis after a new template. This does not scale up a canary with 0 replicas."""
+        """Restart the analysis if there is a new template, and return whether there was one. This does not scale up a
+        canary with 0 replicas."""
         canary = self._canary
         context = self._context
         if canary.phase not in (PROGRESSING, WAITING_PROMOTION):
@@ -196,7 +201,7 @@ class CanaryTick:
         return True
 
     async def _run_rollback_webhooks(self) -> bool:
-        """Call the rollback webhooks in order. The first success starts a rollback."""
+        """Call the rollback webhooks in order. The first success starts a rollback. Return whether one has started."""
         canary = self._canary
         context = self._context
         if canary.phase not in (PROGRESSING, WAITING_PROMOTION):

@@ -136,11 +136,13 @@ class StatusWriter:
             raise HaltedError(f"canary {canary.full_name} get query failed: {error}") from error
 
     def _set_condition(self, status: MutableJson, fresh: Canary, phase: str) -> None:
-        """Set the condition. Its lastTransitionTime changes only together with its status."""
+        """Set the condition ``Promoted`` for this phase. Its ``lastTransitionTime`` changes only together with its
+        status."""
         condition_status, message = _CONDITIONS[phase]
         current = next((c for c in fresh.status.get("conditions") or () if c["type"] == "Promoted"), None)
         if current and (current["status"], current["reason"]) == (condition_status, phase):
             return
+
         transition_time = (
             current["lastTransitionTime"] if current and current["status"] == condition_status else self._timestamp()
         )

@@ -25,7 +25,7 @@ FLAGGER_ANNOTATIONS = {
 
 @dataclass(slots=True)
 class Line:
-    """One event. The text of a webhook call changes when the response arrives."""
+    """One webhook call or write in the timeline. The text of a webhook call changes when the response arrives."""
 
     at: float
     key: str
@@ -83,7 +83,7 @@ class Timeline:
             self._waiters.remove(entry)
 
     async def until(self, matches: Callable[[Line], bool], *, within: float) -> Line:
-        """Like ``next``, but check the existing lines first."""
+        """Return the first existing line that ``matches`` accepts, or else wait for one. Raises TimeoutError."""
         for line in self.lines:
             if matches(line):
                 return line
@@ -120,7 +120,7 @@ def deployment_text(body: MutableJson) -> str:
 
 
 NO_RESPONSE = "..."
-"""The response of a webhook that has not responded yet."""
+"""The text that a line shows in place of the response while the webhook has not responded."""
 
 
 def webhook_text(kind: str, phase: str, response: str, message: str | None) -> str:

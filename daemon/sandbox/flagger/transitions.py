@@ -105,6 +105,7 @@ async def shift_to_primary(context: TickContext, canary: Canary, weights: Weight
         await context.router.write(canary, Weights(TOTAL_WEIGHT, 0))
         await context.status_writer.phase(canary, FINALISING)
         return
+
     if weights.canary <= 0:
         return
     shifted = Weights(min(weights.primary + step, TOTAL_WEIGHT), max(weights.canary - step, 0))

@@ -146,6 +146,7 @@ class WebhookClient:
         timeout = parse_duration(str(hook.get("timeout") or "")) or DEFAULT_WEBHOOK_TIMEOUT_SECONDS
         kind = str(hook.get("type") or "rollout")
         attempts = int(hook.get("retries", 0)) + 1
+
         response = _Response(None, "")
         for attempt in range(attempts):
             if attempt:
@@ -155,6 +156,7 @@ class WebhookClient:
             self._timeline.update(line, webhook_text(kind, body["phase"], str(response.status), message))
             if not response.is_retryable:
                 break
+
         await self.wait_if_paused(kind)
         if response.is_accepted:
             return
@@ -174,6 +176,7 @@ class WebhookClient:
             },
             skip_auto_headers=["Accept"],
         )
+
         has_response = False
         try:
             # After a 302, the POST becomes a GET, so that a login page with status 200 counts as success. Userinfo in

@@ -38,6 +38,7 @@ class AdminEndpoints:
         faults = self._faults
         log = self._requests
         storage = self._storage
+
         match request.method, request.path.removeprefix(ADMIN_PREFIX).rstrip("/"):
             case "POST", "faults":
                 return 201, asdict(faults.add(Fault(**body)))

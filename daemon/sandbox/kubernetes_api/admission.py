@@ -114,6 +114,7 @@ def _metadata_errors(resource: Resource, metadata: JsonObject) -> Iterator[JsonO
         yield cause("metadata.name", "FieldValueRequired", "Required value: name or generateName is required")
     elif not isinstance(name, str) or len(name) > max_length or not pattern.fullmatch(name):
         yield cause("metadata.name", "FieldValueInvalid", f'Invalid value: "{name}": {SUBDOMAIN_RULE}')
+
     for field in ("labels", "annotations"):
         for key in metadata.get(field, {}):
             if not QUALIFIED.fullmatch(key if field == "labels" else key.lower()):
@@ -123,10 +124,12 @@ def _metadata_errors(resource: Resource, metadata: JsonObject) -> Iterator[JsonO
         if not LABEL_VALUE.fullmatch(value):
             message = f'Invalid value: "{value}": a valid label must be an empty string or at most 63 characters'
             yield cause("metadata.labels", "FieldValueInvalid", message)
+
     size = sum(len(k) + len(v) for k, v in metadata.get("annotations", {}).items())
     if size > MAX_ANNOTATION_BYTES:
         message = f"Too long: may not be more than {MAX_ANNOTATION_BYTES} bytes"
         yield cause("metadata.annotations", "FieldValueTooLong", message)
+
     for index, owner in enumerate(metadata.get("ownerReferences", ())):
         for field in ("apiVersion", "kind", "name", "uid"):
             if not owner.get(field):

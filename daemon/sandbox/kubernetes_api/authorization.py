@@ -61,6 +61,7 @@ class Authorizer:
             if groups:
                 raise ApiError(500, "InternalError", "Internal error occurred: requested groups without a user")
             return user
+
         if name.startswith(SERVICE_ACCOUNT):
             namespace, _, account = name.removeprefix(SERVICE_ACCOUNT).partition(":")
             self.check(
@@ -164,6 +165,7 @@ def review(path: str, body: Any, user: User, authorizer: Authorizer, faults: Fau
     kind = REVIEWS.get((group, rest[0])) if len(rest) == 1 else None
     if kind is None:
         return None
+
     if not isinstance(body, dict):
         raise bad_request("the object provided is unrecognized (must be of type object)")
     head: JsonObject = {
@@ -173,6 +175,7 @@ def review(path: str, body: Any, user: User, authorizer: Authorizer, faults: Fau
     }
     if kind == "SelfSubjectReview":
         return {**head, "status": {"userInfo": {"username": user.name, "groups": sorted(user.groups)}}}
+
     spec = body.get("spec") or {}
     requested = spec.get("resourceAttributes") or {}
     access = Access(*(str(requested.get(field) or "") for field in Access.__dataclass_fields__))

@@ -19,10 +19,12 @@ def establish(definition: JsonObject) -> None:
     causes = _definition_errors(metadata.get("name", ""), spec)
     if causes:
         raise invalid(DEFINITIONS.group, DEFINITIONS.kind, str(metadata.get("name", "")), causes)
+
     names = spec["names"]
     names.setdefault("singular", names["kind"].lower())
     names.setdefault("listKind", f"{names['kind']}List")
     spec.setdefault("conversion", {"strategy": "None"})
+
     known = {c["type"]: c for c in definition.get("status", {}).get("conditions", ())}
     definition["status"] = {
         "acceptedNames": names,
@@ -59,6 +61,7 @@ def _definition_errors(name: str, spec: JsonObject) -> list[JsonObject]:
     ]
     if causes:
         return causes
+
     expected = f"{names['plural']}.{spec['group']}"
     if name != expected:
         message = f'Invalid value: "{name}": must be spec.names.plural+"."+spec.group'
@@ -66,6 +69,7 @@ def _definition_errors(name: str, spec: JsonObject) -> list[JsonObject]:
     if sum(bool(v.get("storage")) for v in spec["versions"]) != 1:
         message = "Invalid value: must have exactly one version marked as storage version"
         causes.append(cause("spec.versions", "FieldValueInvalid", message))
+
     for index, version in enumerate(spec["versions"]):
         if not (version.get("schema") or {}).get("openAPIV3Schema"):
             at = f"spec.versions[{index}].schema.openAPIV3Schema"

@@ -62,6 +62,7 @@ def _resource_list(catalog: Catalog, path: str, groups: dict[str, list[str]]) ->
     group, version, rest = split_path(path)
     if rest or version not in groups.get(group, ()):
         raise UnknownPathError
+
     listed: list[JsonObject] = []
     for resource in catalog:
         if resource.group == group and version in resource.versions:
@@ -71,6 +72,7 @@ def _resource_list(catalog: Catalog, path: str, groups: dict[str, list[str]]) ->
             singular = kind.lower()
             entry = {"name": plural, "singularName": singular, "namespaced": False, "kind": kind}
             listed.append({**entry, "verbs": ["create"]})
+
     group_version = f"{group}/{version}" if group else version
     return {
         "kind": "APIResourceList",
@@ -93,6 +95,7 @@ def _entries(resource: Resource, version: str) -> list[JsonObject]:
     if resource.categories:
         extra["categories"] = list(resource.categories)
     entries = [{**base, "verbs": VERBS, **extra}]
+
     if version in resource.status:
         status = {**base, "name": f"{resource.plural}/status", "singularName": ""}
         entries.append({**status, "verbs": SUBRESOURCE_VERBS})

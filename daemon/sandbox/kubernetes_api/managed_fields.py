@@ -59,7 +59,7 @@ class FieldManager:
 
 
 def now() -> dt.datetime:
-    """The clock of the server. A simulation replaces it."""
+    """Return the time of the server. A simulation replaces this function."""
     return dt.datetime.now(dt.UTC)
 
 
@@ -72,7 +72,7 @@ def managed_entries(value: JsonObject) -> list[JsonObject]:
 
 
 def requested_entries(old: JsonObject, requested: object, *, subresource: bool) -> list[JsonObject]:
-    """Return the entries before this write. A client can change them to give up fields.
+    """Return the ``managedFields`` entries from which a write starts. A client can change them to give up fields.
 
     A list with one empty entry removes all entries. An empty list changes nothing, so that clients that do not know
     this field cannot remove the entries by accident.
@@ -99,6 +99,7 @@ def update_managed_fields(
     removed = set(_removals(before, after, ()))
     if not changed and not removed:
         return entries
+
     kept: list[JsonObject] = []
     own: set[Path] = set()
     for entry in entries:
@@ -111,6 +112,7 @@ def update_managed_fields(
             kept.append(entry)
         elif remaining:
             kept.append({**entry, "fieldsV1": path_tree(remaining)})
+
     own |= changed
     return [*kept, manager.entry(path_tree(own))] if own else kept
 
@@ -205,17 +207,20 @@ def apply_configuration(
     entries = managed_entries(before)
     own = [one for one in entries if manager.owns(one, OPERATION)]
     others = [one for one in entries if one not in own]
+
     configured = dict(_leaves(owned_part(config), ()))
     changed = {path for path, value in configured.items() if not json_equal(_value(before, path), value)}
     conflicts = [(one, path) for one in others for path in sorted(owned_paths(one) & changed)]
     if conflicts and not force:
         raise _conflict(conflicts)
+
     after = copy.deepcopy(before)
     kept = {*owned_paths(one) for one in others}
     for path in {*owned_paths(one) for one in own} - set(configured) - kept:
         _remove(after, path)
     for path, value in configured.items():
         _set(after, path, copy.deepcopy(value))
+
     if own and not changed and owned_paths(own[0]) == set(configured):
         return after  # the real server does not update the time of the entry either
     remaining = [(one, owned_paths(one) - changed) for one in others]
@@ -250,7 +255,7 @@ def _set(holder: JsonObject, path: Path, value: object) -> None:
 
 
 def _remove(holder: JsonObject, path: Path) -> None:
-    """A map goes with its last field."""
+    """Remove the field at ``path``, and each map that is empty without it."""
     inner = holder.get(path[0])
     if path[1:] and isinstance(inner, dict) and path[1] in inner:
         _remove(inner, path[1:])

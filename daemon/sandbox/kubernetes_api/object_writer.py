@@ -63,17 +63,20 @@ class ObjectWriter:
         metadata = value["metadata"]
         self._check_namespace(target, str(metadata.get("name", "")))
         admission.set_identity(target, metadata)
+
         if target.version in resource.status:
             value.pop("status", None)
         if set_defaults := admission.CREATION_DEFAULTS.get(resource.key):
             set_defaults(value)
         self._validate(target, value, None, strict=options.strict)
+
         key = (target.namespace, metadata["name"])
         if self._storage.get(resource.key, key):
             raise already_exists(resource.group, resource.plural, metadata["name"])
         metadata["managedFields"] = update_managed_fields(
             None, value, FieldManager(options.manager, target.api_version)
         )
+
         if options.dry_run:
             return StoredObject(value, self._storage.revision)
         stored = self._storage.put(resource.key, key, value)
@@ -126,6 +129,7 @@ class ObjectWriter:
             old = self.find(target)
             value = apply_scale(old, body)
             return self._scale(target, old, value, options)
+
         old_or_none = self._storage.get(resource.key, target.key)
         if old_or_none is None:
             metadata_of_body = body.get("metadata") or {}
@@ -138,6 +142,7 @@ class ObjectWriter:
                     raise conflict(resource.group, resource.plural, target.name, message)
                 metadata_of_body.pop("resourceVersion", None)
                 return self.create(target, body, options)
+
         old = self.find(target)
         value = admission.read_body(target, body)
         if value["metadata"].get("resourceVersion", "0") == "0" and not resource.unconditional_update:
@@ -203,9 +208,13 @@ class ObjectWriter:
         options: WriteOptions,
         managed: list[JsonObject] | None = None,
     ) -> StoredObject:
-        """``managed`` contains the managedFields after a server-side apply, or after a write to ``scale``."""
+        """Validate and store the new value of an existing object.
+
+        ``managed`` contains the ``managedFields`` after a server-side apply, or after a write to ``scale``.
+        """
         self._check_identity(target, old, value["metadata"])
         previous = old.value
+
         # Admission changes the value in place, and watches share the stored value.
         value = _merge_subresource(target, old.copy(), value)
         metadata = value["metadata"]
@@ -214,6 +223,7 @@ class ObjectWriter:
             metadata.pop(field, None)
             if field in previous["metadata"]:
                 metadata[field] = previous["metadata"][field]
+
         self._validate(target, value, previous, strict=options.strict)
         if _spec_changed(target, previous, value):
             metadata["generation"] = previous["metadata"].get("generation", 0) + 1
@@ -221,6 +231,7 @@ class ObjectWriter:
         metadata["managedFields"] = (
             update_managed_fields(previous, value, manager, entries) if managed is None else managed
         )
+
         metadata["resourceVersion"] = previous["metadata"]["resourceVersion"]
         if patches.json_equal(previous, value):
             return old
@@ -269,6 +280,7 @@ class ObjectWriter:
             if value is not None and metadata.get(field) != value:
                 message = f"Precondition failed: {field}: {value}, in object meta: {metadata.get(field)}"
                 raise conflict(resource.group, resource.plural, target.name, message)
+
         if options.dry_run:
             return old, not metadata.get("finalizers")
         if not metadata.get("finalizers"):
@@ -276,6 +288,7 @@ class ObjectWriter:
             return self._remove(resource.key, target.key, orphan=orphan), True
         if "deletionTimestamp" in metadata:
             return old, False
+
         value = old.copy()
         value["metadata"] |= {"deletionTimestamp": timestamp(), "deletionGracePeriodSeconds": 0}
         if resource.generations:

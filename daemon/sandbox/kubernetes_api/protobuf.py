@@ -61,7 +61,8 @@ _TABLES: dict[str, dict[int, tuple[str, str]]] = {
 
 
 def read(raw: bytes) -> JsonObject:
-    """Return the object. Raises ApiError: 415 for an unknown kind or field, 400 for invalid protobuf."""
+    """Decode a protobuf body into an object. Raises ApiError: 415 for an unknown kind or field, 400 for invalid
+    protobuf."""
     if not raw.startswith(_MAGIC):
         raise bad_request("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
     try:
@@ -80,6 +81,7 @@ def _message(kind: str, raw: bytes) -> JsonObject:
     for number, value in _fields(raw):
         if number not in table:
             raise unsupported_media_type(f"the sandbox does not read field {number} of {kind} as protobuf: send JSON")
+
         name, how = table[number]
         if how == _TEXT:
             if value:  # Go writes an unset text as an empty text

@@ -81,9 +81,11 @@ class RequestHandler:
                 user, request.headers.get("Impersonate-User"), request.headers.getall("Impersonate-Group", ())
             )
             call.impersonated_user = user.name if user.name != call.user else ""
+
             target = self._identify(request, call)
             if target:
                 self._authorizer.check(user, _access(target, request))
+
             effective = self.faults.effective_for(call)
             for fault in effective:
                 await self._apply_fault(fault)
@@ -98,6 +100,7 @@ class RequestHandler:
             )
         except UnknownPathError:
             response = web.Response(status=404, body=PAGE_NOT_FOUND, content_type="text/plain", charset="utf-8")
+
         call.status = response.status
         return response
 
@@ -174,6 +177,7 @@ class RequestHandler:
             force=request.query.get("force") == "true",
         )
         body = await _body(request)
+
         if target.subresource == "eviction":  # the sandbox has no disruption budgets
             self.writer.delete(target, {}, options)
             return _json_response(encode({"kind": "Status", "apiVersion": "v1", "status": "Success"}), 201)
@@ -188,6 +192,7 @@ class RequestHandler:
         if target.verb == "patch":
             stored = self.writer.patch(target, request.content_type, body, options)
             return self._object_response(request, target, stored)
+
         delete_options = {**(body if isinstance(body, dict) else {}), **_query_delete_options(request)}
         options = WriteOptions(options.manager, dry_run=options.dry_run or bool(delete_options.get("dryRun")))
         if target.verb == "delete":

@@ -172,6 +172,7 @@ def encode_page(storage: Storage, target: Target, query: Mapping[str, str], acce
         matcher = build_matcher(target, query)
         in_collection = storage.collection(target.resource.key).ordered(target.namespace)
         found = [s for _, s in in_collection if matcher is None or matcher(s.value)]
+
     limit = _limit(query)
     if limit and len(found) > limit:
         page = found[:limit]
@@ -181,6 +182,7 @@ def encode_page(storage: Storage, target: Target, query: Mapping[str, str], acce
             "remainingItemCount": len(rest),
         }
         found = page
+
     if wants_table(accept):
         include = query.get("includeObject", "Metadata")
         return encode(table(target.resource, target.version, objects=found, metadata=metadata, include=include))

@@ -34,6 +34,7 @@ def prune(schema: JsonObject, value: Any, path: str = "") -> list[str]:
         return dropped
     if not isinstance(value, dict):
         return dropped
+
     properties = schema.get("properties") or {}
     additional = schema.get("additionalProperties")
     for key in list(value):
@@ -80,10 +81,12 @@ def validation_errors(schema: JsonObject, value: Any, path: str = "") -> Iterato
     if wrong_type is not None:
         yield wrong_type
         return
+
     if "enum" in schema and value not in schema["enum"]:
         allowed = ", ".join(json.dumps(e) for e in schema["enum"])
         unsupported = f"Unsupported value: {json.dumps(value)}: supported values: {allowed}"
         yield cause(shown, "FieldValueNotSupported", unsupported)
+
     if isinstance(value, str):
         yield from _string_errors(schema, value, shown)
     elif isinstance(value, dict):
@@ -107,6 +110,7 @@ def _type_error(schema: JsonObject, value: Any, path: str) -> JsonObject | None:
         matches = value.is_integer()
     else:
         matches = isinstance(value, TYPES[expected])
+
     if matches:
         return None
     actual = _type_name(value)

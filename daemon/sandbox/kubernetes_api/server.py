@@ -31,11 +31,14 @@ NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 
 
 class KubernetesApi:
-    """`async with KubernetesApi(crds=[...], namespaces=["test"]) as api: api.url, api.faults, api.requests`
+    """An embedded Kubernetes API server.
 
-    `crds` are YAML files, or directories with YAML files. With `tokens` (token → name of an administrator), each
-    request needs a token. `add_user` adds users whose permissions come from the RBAC objects in this server.
-    The methods `create`, `read`, `list`, `patch` and `delete` use the storage directly, without HTTP and faults.
+    After ``async with KubernetesApi(crds=[...], namespaces=["test"]) as api``, use ``api.url``, ``api.faults`` and
+    ``api.requests``.
+
+    ``crds`` are YAML files, or directories with YAML files. With ``tokens`` (token → name of an administrator), each
+    request needs a token. ``add_user`` adds users whose permissions come from the RBAC objects in this server. The
+    methods ``create``, ``read``, ``list``, ``patch`` and ``delete`` use the storage directly, without HTTP and faults.
     """
 
     def __init__(
@@ -161,6 +164,7 @@ class KubernetesApi:
             "users": [{"name": name, "user": {"token": token} if token else {}}],
             "contexts": [{"name": name, "context": context}],
         }
+
         path = Path(path)
         path.write_text(yaml.safe_dump(config, sort_keys=False))
         path.chmod(0o600)
@@ -252,5 +256,6 @@ def read_definitions(paths: Iterable[Path]) -> list[JsonObject]:
 
 @functools.cache
 def _read_as_json(file: Path, _modified: int) -> str:
-    """Tests start a server each, and JSON is parsed 20 times faster than YAML."""
+    """Return the documents of a YAML file as cached JSON: each test starts a server, and JSON parses 20 times
+    faster."""
     return json.dumps([document for document in yaml.load_all(file.read_text("utf-8"), LOADER) if document])

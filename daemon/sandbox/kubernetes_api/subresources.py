@@ -26,6 +26,7 @@ class PodLogs:
         lines, max_bytes = _read_limits(target.name, query)
         container = _select_container(target.name, pod, query.get("container", ""))
         key = (target.namespace, target.name, container)
+
         if query.get("previous") in TRUE:
             log = self.previous.get(key)
             if log is None:
@@ -37,6 +38,7 @@ class PodLogs:
                 return web.Response(status=204)
             if log is None:
                 _check_started(target.name, pod, container)
+
         raw = log.encode() if isinstance(log, str) else log or b""
         selected = raw.splitlines(keepends=True)
         selected = selected[-lines:] if lines else [] if lines == 0 else selected

@@ -57,11 +57,13 @@ def parse_target(catalog: Catalog, method: str, path: str, *, watch: bool) -> Ta
         rest = rest[2:]
     if not 1 <= len(rest) <= 3 or "" in rest:
         raise UnknownPathError
+
     resource = catalog.find(group, version, rest[0])
     name = rest[1] if len(rest) > 1 else ""
     subresource = rest[2] if len(rest) > 2 else ""
     if bool(namespace) > resource.namespaced or (resource.namespaced and not namespace and name):
         raise UnknownPathError
+
     verb = _verb(resource, version, method=method, name=name, subresource=subresource)
     if resource.namespaced and not namespace and verb == "create":
         raise method_not_allowed()

@@ -189,11 +189,13 @@ async def serve_watch(
     response = web.StreamResponse(headers={"Content-Type": "application/json"})
     opened = OpenWatch(watching.target.resource, watching.cut)
     watching.transport = request.transport
+
     # There is no await between the initial events and the subscription, so that no change is lost.
     watching.add_initial_events(storage, collection)
     collection.listeners.add(watching.add_change)
     collection.close_callbacks.add(watching.end)
     faults.opened(opened)
+
     try:
         await response.prepare(request)
         await watching.stream(response, storage, opened)

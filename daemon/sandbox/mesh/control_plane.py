@@ -128,6 +128,7 @@ class Mesh:
             self._unapplied += versions
             if not all(informer.listed for informer in self._informers.values()):
                 return  # the hosts of the other kind would be missing
+
             versions = self._unapplied
             self._unapplied = []
             routes = self._objects(HTTP_ROUTE)

@@ -32,7 +32,7 @@ class RoutesRejectedError(RuntimeError):
 
 @dataclass(frozen=True, slots=True)
 class Swap:
-    """One successful update. Times are in seconds since the epoch."""
+    """One successful update of Envoy's routes. Times are in seconds since the epoch."""
 
     version: str
     written_at: float
@@ -212,6 +212,7 @@ async def start_envoy(
     _replace_file(routes_path, routes_file(routes, version))
     config = folder / f"{name}.json"
     config.write_text(json.dumps(bootstrap(listener_port, admin_port, routes_path, clusters)), "utf-8")
+
     argv = [get_envoy_path(), "-c", config, "--disable-hot-restart", "--concurrency", "1", "-l", "warn"]
     child = await children.start(name, argv)
     await wait_until_ready(child, f"http://127.0.0.1:{admin_port}/ready", session)

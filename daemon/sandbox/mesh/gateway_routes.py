@@ -223,7 +223,8 @@ def _timeout(duration: str) -> str:
 type Rank = tuple[int, ...]
 
 PATH_TYPES = ("Exact", "RegularExpression", "PathPrefix")
-"""In the order of precedence. The API does not define the precedence of regular expressions."""
+"""The types of path matches in the order of precedence. The API does not define the precedence of regular
+expressions."""
 MATCH_FIELDS = {"path", "headers", "queryParams", "method"}
 NO_PATH = ("//", "?", "#")
 """Strings that the API does not allow in a path. With one of them, Envoy rejects all routes."""

@@ -17,7 +17,7 @@ from daemon.util.parsing.json_types import MutableJson
 CONTROLLER = "pullback.dev/sandbox-gateway"
 STATUS_PATH = "/apis/gateway.networking.k8s.io/v1/namespaces/{namespace}/httproutes/{name}/status"
 STALE_STATUS_CODES = (404, 409)
-"""The object has changed or no longer exists. The watch returns its new state."""
+"""The responses to a write which mean that the route has changed or is deleted. The watch returns its new state."""
 
 
 def accepted_parents(route: Mapping[str, Any], known: Collection[str], *, now: str) -> list[MutableJson] | None:
@@ -40,6 +40,7 @@ def _parents(
     problem = find_unresolved_backend(route, known)
     resolved = ("True", "ResolvedRefs", "") if problem is None else ("False", *problem)
     conditions_by_type = {"Accepted": accepted, "ResolvedRefs": resolved}
+
     # The entries of other controllers do not change.
     parents = [one for one in before if one.get("controllerName") != CONTROLLER]
     for parent in gateways(route):
@@ -70,7 +71,7 @@ def _condition(
 
 @dataclass(frozen=True, slots=True)
 class RouteStatusWriter:
-    """Writes the status. Raises aiohttp.ClientError or TimeoutError."""
+    """Writes the status of HTTPRoutes. Its methods raise ``aiohttp.ClientError`` or ``TimeoutError``."""
 
     api_url: str
     session: aiohttp.ClientSession

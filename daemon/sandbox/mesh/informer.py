@@ -34,7 +34,8 @@ class Informer:
     listed: bool = False
 
     async def run(self) -> None:
-        """Run until cancelled. After an HTTP error in `on_change`, the next list calls it again."""
+        """List and watch the objects until cancelled. After an HTTP error in ``on_change``, the next list calls it
+        again."""
         while True:
             try:
                 version = await self._list()

@@ -25,6 +25,7 @@ def translate(services: Iterable[Mapping[str, Any]], *, name: str = "app") -> Mu
     """
     ordered = sorted(services, key=creation_order)
     by_name = {name_of(service): service for service in ordered}
+
     hosts: dict[str, tuple[list[str], list[MutableJson], list[MutableJson]]] = {}
     for service in ordered:
         namespace = service["metadata"].get("namespace", "default")
@@ -32,6 +33,7 @@ def translate(services: Iterable[Mapping[str, Any]], *, name: str = "app") -> Mu
             routes = [*_routes(rule, namespace) for rule in flatten_rules(service, by_name)]
         except TranslationError as error:
             raise TranslationError(f"VirtualService {name_of(service)}: {error}") from None
+
         # Routes after one that matches every request are unreachable, and must stay unreachable after the merge.
         first_catch_all = next(
             (position for position, route in enumerate(routes) if _matches_every_request(route)), len(routes)
@@ -41,6 +43,7 @@ def translate(services: Iterable[Mapping[str, Any]], *, name: str = "app") -> Mu
             _, specific_routes, catch_all_routes = hosts.setdefault(domains[0], (domains, [], []))
             specific_routes += routes[:first_catch_all]
             catch_all_routes += routes[first_catch_all:]
+
     virtual_hosts = [
         {"name": host, "domains": domains, "routes": specific_routes + catch_all_routes}
         for host, (domains, specific_routes, catch_all_routes) in hosts.items()

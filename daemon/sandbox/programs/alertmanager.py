@@ -59,6 +59,7 @@ async def start_alertmanager(
         # The default value opens the cluster port on all addresses.
         "--cluster.listen-address=",
     ]
+
     # An unpacked Alertmanager finds its templates relative to the working directory.
     child = await children.start("alertmanager", argv, folder=binaries.alertmanager.parent)
     await wait_until_ready(child, f"http://{address}/-/ready", session)

@@ -111,6 +111,7 @@ async def find_program(cache: Path, package: str, program: str, *, dependencies:
     """
     if present := shutil.which(program):
         return Path(present)
+
     target = cache / package
     found = target / "usr" / "bin" / program
     try:
@@ -122,6 +123,7 @@ async def find_program(cache: Path, package: str, program: str, *, dependencies:
                     root.rename(target)
     except OSError as error:
         raise PackagesUnavailableError(f"{package} cannot be unpacked into {cache} ({error}).") from error
+
     if not found.exists():
         raise PackagesUnavailableError(f"the package {package} does not contain {program}.")
     return found
@@ -232,6 +234,7 @@ async def _run(argv: Sequence[str], folder: Path, timeout: float) -> str:
         stderr=asyncio.subprocess.STDOUT,
         env={**os.environ, "LC_ALL": "C", "DEBIAN_FRONTEND": "noninteractive"},
     )
+
     try:
         output, _ = await asyncio.wait_for(process.communicate(), timeout)
     except TimeoutError:
@@ -240,6 +243,7 @@ async def _run(argv: Sequence[str], folder: Path, timeout: float) -> str:
         if process.returncode is None:
             process.kill()
             await process.wait()
+
     text = output.decode("utf-8", "replace")
     if process.returncode:
         raise PackagesUnavailableError(f"`{command}` ended with {process.returncode}:\n{_last_lines(text)}")

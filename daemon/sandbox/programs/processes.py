@@ -29,7 +29,8 @@ POLL_SECONDS = 0.03
 PORT_RANGE = range(20_000, 32_000)
 MAX_PORT_ATTEMPTS = 50
 _MAX_CLAIMS = 64
-"""Each claim is an open file. The program of an older one has opened its port long ago."""
+"""The number of ports that stay claimed, because each claim is an open file. The program of an older claim has opened
+its port long ago."""
 _claims: collections.deque[socket.socket] = collections.deque()
 
 
@@ -121,7 +122,7 @@ async def start(
 async def wait_until_ready(
     child: ChildProcess, url: str, session: aiohttp.ClientSession, *, timeout: float = 60.0
 ) -> float:
-    """Poll `url` until the status is 2xx. Return the time in seconds. Raises StartFailedError."""
+    """Poll ``url`` until the status is 2xx. Return how many seconds that took. Raises StartFailedError."""
     began = time.monotonic()
     result = "no answer"
     while (waited := time.monotonic() - began) < timeout:
@@ -184,7 +185,7 @@ class Children:
         return next((child for child in self.running if child.exit_status is not None), None)
 
     def forget(self, child: ChildProcess) -> None:
-        """Remove a process. The caller must stop it."""
+        """Remove a process from the list of running ones. The caller must stop it."""
         self.running.remove(child)
 
     async def stop_all(self, *, grace: float = 5.0) -> None:

@@ -79,6 +79,7 @@ def _relabelling(workloads: Iterable[Workload]) -> list[dict[str, Any]]:
         {"target_label": "reporter", "replacement": "destination"},
         {"source_labels": ["envoy_response_code"], "target_label": "response_code"},
     ]
+
     for workload in workloads:
         labels = {
             "destination_workload": workload.workload,
@@ -106,7 +107,7 @@ def prometheus_config(
     alertmanager: str,
     scrape_seconds: float,
 ) -> dict[str, Any]:
-    """`envoy_admin` and `alertmanager` are HOST:PORT."""
+    """Return the configuration of Prometheus. ``envoy_admin`` and ``alertmanager`` are HOST:PORT."""
     interval = f"{round(scrape_seconds * 1000)}ms"
     scrape = {
         "job_name": "envoy",
@@ -170,6 +171,7 @@ async def start_prometheus(
     )
     path = folder / "prometheus.yaml"
     path.write_text(yaml.safe_dump(config, sort_keys=False), "utf-8")
+
     argv: list[str | Path] = [
         binaries.prometheus,
         f"--config.file={path}",
