@@ -12,7 +12,10 @@ _REVIEWS = Resource("authorization.k8s.io", "v1", "selfsubjectaccessreviews", "S
 async def is_allowed(
     client: KubernetesClient, actor: Actor, verb: str, group: str, resource: str, namespace: str, name: str = ""
 ) -> bool:
-    """``resource`` can have a subresource, for example ``deployments/scale``. Raises ExternalError."""
+    """Whether the caller may use ``verb`` on ``resource``. Raises ExternalError.
+
+    ``resource`` can have a subresource, for example ``deployments/scale``.
+    """
     resource, _, subresource = resource.partition("/")
     optional = {"subresource": subresource, "namespace": namespace, "name": name}
     attributes = {
@@ -27,7 +30,7 @@ async def is_allowed(
 
 
 async def require(client: KubernetesClient, verb: str, resource: Resource, namespace: str, name: str = "") -> None:
-    """For a command before its first write. Raises PullbackError if the user lacks this permission."""
+    """Raises PullbackError if the user lacks this permission. A command calls it before its first write."""
     if not await is_allowed(
         client, actor=USER, verb=verb, group=resource.group, resource=resource.plural, namespace=namespace, name=name
     ):

@@ -38,20 +38,23 @@ class CanaryReader(Protocol):
     def drop(self, resource: Resource, namespace: str, name: str, /) -> Sequence[CanaryRef]: ...
 
     def find_by_rule(self, namespace: str, name: str, /) -> Sequence[CanaryRef]:
-        """The canaries that depend on this DestinationRule."""
+        """Returns the canaries that depend on this DestinationRule."""
         ...
 
     def read(self, ref: CanaryRef, /) -> Canary | None: ...
 
 
 class ControllerAdapter(Protocol):
-    """No method has a default, so mypy reports a missing one. All writes are idempotent."""
+    """The reads and writes that differ between rollout controllers. All writes are idempotent.
+
+    No method has a default, so mypy reports a missing one.
+    """
 
     def __init__(self, client: KubernetesClient, actor: Actor, /) -> None: ...
 
     @staticmethod
     def create_reader(find_subsets: SubsetLookup, /) -> CanaryReader | None:
-        """None if route objects describe the canaries."""
+        """Creates the reader of this controller's canaries. Returns None if route objects describe the canaries."""
         ...
 
     def find_resource(self, canary: Canary, /) -> Resource:
@@ -59,7 +62,7 @@ class ControllerAdapter(Protocol):
         ...
 
     def read_response(self, document: Json, current: Canary | None, /) -> Canary:
-        """The canary after a request for its object. ``current`` is the canary in the cache."""
+        """Returns the canary after a request for its object. ``current`` is the canary in the cache."""
         ...
 
     async def annotate(self, canary: Canary, metadata: Json, /) -> Json:
@@ -67,7 +70,10 @@ class ControllerAdapter(Protocol):
         ...
 
     async def restrain(self, canary: Canary, enforcement: Enforcement, /) -> Json:
-        """Stops or continues the controller. Only called if its ``enforce`` says so. Raises Conflict after a change."""
+        """Stops or continues the controller. Raises Conflict if the canary's object has changed.
+
+        It is only called if the controller's ``enforce`` says so.
+        """
         ...
 
     async def abort(self, canary: Canary, /) -> Json:
@@ -75,7 +81,7 @@ class ControllerAdapter(Protocol):
         ...
 
     async def read_workload(self, canary: Canary, /) -> tuple[Resource, Json]:
-        """The object whose pod template a revert writes."""
+        """Reads the object whose pod template a revert writes, and returns it with its resource."""
         ...
 
     async def read_revert_state(self, canary: Canary, /) -> RevertState: ...
@@ -117,7 +123,7 @@ class ObjectReader:
 
 
 def update_known(document: Json, current: Canary | None, **fields: Any) -> Canary:
-    """``read_response`` for a canary that several objects describe.
+    """Implements ``read_response`` for a canary that several objects describe.
 
     Only the annotations and ``fields`` come from the response. The cache can have received newer objects during the
     request. Raises NotFound if the canary was removed from the cache.
@@ -138,6 +144,9 @@ def update_known(document: Json, current: Canary | None, **fields: Any) -> Canar
 async def release_own_fields(
     client: KubernetesClient, actor: Actor, resource: Resource, ref: CanaryRef, document: dict[str, Any] | None = None
 ) -> None:
-    """Lets the next deployment change the written fields. The write is complete, so an error must not repeat it."""
+    """Gives up the fields that Pullback has written, so that the next deployment can change them.
+
+    Errors are ignored: the write is complete, so an error must not repeat it.
+    """
     with contextlib.suppress(errors.ExternalError):
         await client.release_fields(actor, resource, ref.namespace, ref.name, document=document)

@@ -15,22 +15,22 @@ from daemon.util.parsing.lenient import at, mapping, sequence
 _NONE = datetime.timedelta()
 _ROUNDING = datetime.timedelta(seconds=1)
 _MAX_DIFFERENCE = datetime.timedelta(hours=1)
-"""A larger one has another cause, such as a restored backup."""
+"""The largest difference that counts as one of clocks. A larger one has another cause, such as a restored backup."""
 _TIME_FIELDS = ("lastTransitionTime", "lastUpdateTime")
 
 
 def read_lead(document: Mapping[str, Any]) -> datetime.timedelta:
-    """The controller's clock is at least so far ahead."""
+    """How far the controller's clock is at least ahead of the API server's."""
     return max(_NONE, _read_difference(document))
 
 
 def read_lag(document: Mapping[str, Any]) -> datetime.timedelta:
-    """How long after its latest time the status was stored."""
+    """How long after the latest time that it states the status was stored."""
     return max(_NONE, -_read_difference(document))
 
 
 def read_time(value: object, lead: datetime.timedelta) -> datetime.datetime | None:
-    """A time that the controller has stated, by the clock of the API server."""
+    """Converts a time that the controller has stated to the clock of the API server."""
     time = formats.parse_time(value)
     return time and time - lead
 

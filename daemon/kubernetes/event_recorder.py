@@ -85,6 +85,7 @@ class EventRecorder:
             "lastTimestamp": time,
             "count": 1,
         }
+
         try:
             await self._client.create(DAEMON, EVENTS, canary.namespace, event)
         except errors.AlreadyExists:

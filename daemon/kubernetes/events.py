@@ -12,19 +12,19 @@ from daemon.util.parsing.lenient import at, text
 _MAX_EVENTS = 500
 _MAX_MESSAGE_LENGTH = 4096
 _COMBINED = "(combined from similar events): "
-"""Kubernetes clients add this after ten different messages with the same reason."""
+"""The prefix that Kubernetes clients add to an Event's message after ten different messages with the same reason."""
 _TIME_FIELDS = (("series", "lastObservedTime"), ("lastTimestamp",), ("eventTime",), ("metadata", "creationTimestamp"))
 
 
 async def list_events(client: KubernetesClient, kind: str, namespace: str, name: str) -> list[Event]:
-    """The oldest first. Raises ExternalError."""
+    """Lists the Events of one object, the oldest first. Raises ExternalError."""
     fields = f"involvedObject.kind={kind},involvedObject.name={name}"
     documents, _ = await client.list(EVENTS, namespace, fields=fields, limit=_MAX_EVENTS)
     return sorted(filter(None, map(read_event, documents)), key=lambda event: event.at)
 
 
 def read_event(document: Mapping[str, Any]) -> Event | None:
-    """None if it has no time."""
+    """Parses an Event. Returns None if it has no time."""
     times = (formats.parse_time(at(document, *path)) for path in _TIME_FIELDS)
     last_seen = next(filter(None, times), None)
     if last_seen is None:

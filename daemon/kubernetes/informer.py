@@ -26,16 +26,17 @@ from daemon.util.concurrency.time_slices import iterate_in_slices
 _PROBE_SECONDS = 2.0
 """Duration of the first watch after a failure."""
 _RECORDS_PER_PAGE = 100
-"""A record of a release is large, and the process keeps the memory of its largest page."""
+"""The page size for ``CanaryRevision`` objects. They are large, and the process keeps the memory of its largest
+page."""
 _LIST_PATIENCE = 5.0
-"""A page of 500 objects can take so many times as long as a request for one."""
+"""How many times as long as a request for one object a page of 500 objects may take."""
 
 
 class Event(enum.Enum):
     """What happened to an object."""
 
     UPDATED = enum.auto()
-    """Listed, added or changed."""
+    """The object was listed, added or changed."""
     DELETED = enum.auto()
 
 
@@ -53,7 +54,7 @@ class InformerHealth(enum.Enum):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class InformerTiming:
-    """Intervals and timeouts in seconds."""
+    """The intervals and timeouts of an informer, in seconds."""
 
     watch_seconds: float = 20.0
     """Duration of one watch. It limits the time in which a dead connection is not noticed."""
@@ -69,11 +70,11 @@ class InformerTiming:
     """Time after which the objects of a removed kind count as deleted. A starting API server returns 404 for custom
     resources until it has read their definitions."""
     unused_watch_seconds: float = 0.0
-    """A longer duration for kinds without objects. A cluster uses few of the kinds that Pullback watches."""
+    """A longer duration of a watch for kinds without objects. A cluster uses few of the kinds that Pullback watches."""
 
 
 type EventHandler = Callable[[Event, ReceivedObject], None]
-"""Called in order for each object and each change. It must not block or raise."""
+"""Receives each object and each change, in order. It must not block or raise."""
 type HealthReporter = Callable[[Resource, str | None, str], None]
 """Receives the resource, the namespace and one line for the log when the health of an informer changes."""
 
@@ -115,7 +116,7 @@ class Informer:
         self.health = InformerHealth.STARTING
         self.problem = ""
         self.has_synced = False
-        """The kind was listed once, or is not installed."""
+        """Whether the kind was listed once, or is not installed."""
         self._absent_since: float | None = None
         self._denied_since: float | None = None
         self._last_contact: float | None = None
@@ -132,11 +133,14 @@ class Informer:
 
     @property
     def _is_refused(self) -> bool:
-        """Permissions that have worked do not need a moment to apply, so their refusal counts at once."""
+        """Whether a refusal of access counts as lasting.
+
+        Permissions that have worked do not need a moment to apply, so their refusal counts at once.
+        """
         return self.health is InformerHealth.DENIED or (self.has_synced and self._denied_since is not None)
 
     async def run(self) -> None:
-        """Runs until it is cancelled."""
+        """Lists and watches the kind until the task is cancelled."""
         while True:
             try:
                 version = await self._list()
@@ -175,7 +179,7 @@ class Informer:
         await self._wait_for_handler()
 
     async def _pages(self) -> AsyncIterator[Page]:
-        """The pages of the first version that the API server has."""
+        """Yields the pages of the first version that the API server has."""
         not_found: errors.NotFound | None = None
         # After a failure the page can have been too large for the time limit.
         usual = _RECORDS_PER_PAGE if self.resource == CANARY_REVISIONS else PAGE_SIZE
@@ -309,13 +313,14 @@ class Informers:
         self.synced = asyncio.Event()
 
     async def run(self) -> None:
-        """Runs until it is cancelled."""
+        """Runs all informers until the task is cancelled."""
         async with asyncio.TaskGroup() as group:
             for informer in self._all:
                 group.create_task(informer.run(), name=f"watch {informer.kind} {informer.namespace or ''}".strip())
 
     def update_health(self) -> None:
-        """Must be called after each change of an informer's health."""
+        """Updates the namespaces without access, and reports the first sync. Call it after each change of an informer's
+        health."""
         denied = frozenset(
             informer.namespace
             for informer in self._informers
@@ -330,7 +335,7 @@ class Informers:
 
     @property
     def has_synced(self) -> bool:
-        """Every kind was listed once, or is not installed."""
+        """Whether every kind was listed once, or is not installed."""
         return self.synced.is_set()
 
     def describe_problem(self) -> str:
@@ -350,7 +355,11 @@ class Informers:
         return ""
 
     def find_gap(self) -> DataGap | None:
-        """For people, who learn of a broken watch at once. Gates and probes allow it ``stale_after`` to recover."""
+        """Describes why the local copies are out of date. Returns None if they are current.
+
+        The result is for people, who learn of a broken watch at once. Gates and probes allow it ``stale_after`` to
+        recover.
+        """
         watched = [one for one in self._informers if one.namespace not in self._denied]
         failing = [one for one in watched if one.health in {InformerHealth.FAILING, InformerHealth.DENIED}]
         problem = f"cannot read {failing[0].kind} objects: {failing[0].problem}" if failing else self.describe_problem()

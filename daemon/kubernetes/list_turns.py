@@ -8,11 +8,11 @@ from collections.abc import AsyncIterator
 from daemon.util import errors
 
 _LISTS_AT_ONCE = 4
-"""Hundreds at once would each open a connection, and then miss their time limit together."""
+"""The limit of concurrent lists. Hundreds would each open a connection, and then miss their time limit together."""
 
 
 class ListTurns:
-    """Each kind has its own turns, so a kind whose lists hang delays no other."""
+    """Limits the concurrent lists of one kind. Each kind has its own turns, so one whose lists hang delays no other."""
 
     def __init__(self, absent_seconds: float = 0.0) -> None:
         """For ``absent_seconds``, the answer that the kind is not installed stands for all namespaces."""
@@ -23,7 +23,10 @@ class ListTurns:
 
     @contextlib.asynccontextmanager
     async def take(self, *, has_objects: bool) -> AsyncIterator[None]:
-        """Raises NotFound if the kind was just found absent. An informer that ``has_objects`` always asks itself."""
+        """Waits for a turn to list. Raises NotFound if the kind was just found absent.
+
+        An informer that ``has_objects`` always asks the API server itself.
+        """
         now = asyncio.get_running_loop().time
         async with self._places:
             if now() < self._absent_until and not has_objects:

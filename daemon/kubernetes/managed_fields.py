@@ -17,7 +17,7 @@ def owns(entry: Json, *path: str) -> bool:
 
 
 def list_owning_entries(document: Json, *path: str) -> list[Json]:
-    """The entries that have this field, or a field below it."""
+    """The entries of ``managedFields`` that have this field, or a field below it."""
     return [entry for entry in list_entries(document) if owns(entry, *path)]
 
 
@@ -27,7 +27,10 @@ def list_owners(document: Json, *path: str) -> set[str]:
 
 
 def add_entry(entries: list[Json], added: Json) -> list[Json]:
-    """The API server drops the entry of a manager that has lost its last field, so ``added`` can be new."""
+    """Merges ``added`` into the entry of the same manager, or else appends it.
+
+    The API server drops the entry of a manager that has lost its last field, so ``added`` can be new.
+    """
     for index, entry in enumerate(entries):
         if all(entry.get(name) == added.get(name) for name in ("manager", "operation", "subresource")):
             fields = unite(mapping(entry.get("fieldsV1")), mapping(added.get("fieldsV1")))
@@ -36,12 +39,12 @@ def add_entry(entries: list[Json], added: Json) -> list[Json]:
 
 
 def unite(first: Json, second: Json) -> Json:
-    """The fields of two values of ``fieldsV1``."""
+    """The union of two values of ``fieldsV1``."""
     return {name: unite(mapping(first.get(name)), mapping(second.get(name))) for name in {**first, **second}}
 
 
 def find_gitops_tool(document: Json) -> str:
-    """``Argo CD`` or ``Flux`` if it has written the spec. Otherwise empty."""
+    """Returns ``Argo CD`` or ``Flux`` if that tool has written the object's spec, and otherwise an empty string."""
     kinds = {MANAGERS[manager] for manager in list_owners(document, "spec") & MANAGERS.keys()}
     if not kinds:
         return ""

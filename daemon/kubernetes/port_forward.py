@@ -22,15 +22,15 @@ from daemon.util.parsing.lenient import at
 
 _PROTOCOL = "v4.channel.k8s.io"
 _DATA = b"\0"
-"""The first byte of a message names its channel. The first message of each channel has the port."""
+"""The data channel. The first byte of a message names its channel, and the first message of a channel has the port."""
 _CHUNK_BYTES = 64 * 1024
 _LOOPBACK = "127.0.0.1"
 _POD_SUFFIX = ".pod.invalid"
 _PROXY_TIMEOUT = aiohttp.ClientTimeout(total=15, sock_read=5)
-"""A firewall between the API server and the nodes drops packets, as on EKS."""
+"""The time limits of a request through the API server's proxy. A firewall before the nodes drops packets, as on EKS."""
 _PROXY_FAILURES = frozenset({401, 403, 500, 502, 503, 504})
 _REFUSED = "HTTP 403; your role needs the verbs get and create on pods/portforward"
-"""kubectl needs only ``create``, because it falls back from a WebSocket to a POST."""
+"""Explains a refused port forward. kubectl needs only ``create``, because it falls back from a WebSocket to a POST."""
 _PLAIN_HEADERS = frozenset({"host", "accept", "accept-encoding", "user-agent", "content-type", "content-length"})
 
 
@@ -41,7 +41,7 @@ class PodPort(NamedTuple):
 
 
 def name_pod(pod: PodPort) -> str:
-    """A host name that only ``open_session`` knows."""
+    """Returns a host name for the pod that only ``open_session`` can resolve."""
     return f"{pod.pod}.{pod.namespace}{_POD_SUFFIX}"
 
 
@@ -53,17 +53,20 @@ async def find_pods(client: KubernetesClient, host: str, port: int) -> list[PodP
     if host.endswith(_POD_SUFFIX):
         pod_name, _, place = host.removesuffix(_POD_SUFFIX).rpartition(".")
         return [PodPort(place, pod_name, port)]
+
     parts = host.split(".")
     names = parts[: parts.index("svc")] if "svc" in parts else parts if len(parts) == 2 else []
     if len(names) not in {2, 3}:
         return []
     *wanted, name, namespace = names
+
     try:
         spec = read_mapping(await client.get(SERVICES, namespace, name), "spec")
         selector = ",".join(f"{key}={value}" for key, value in read_mapping(spec, "selector").items())
         pods = (await client.list(PODS, namespace, labels=selector))[0] if selector else []
     except errors.ExternalError:
         return []
+
     target = next((one.get("targetPort") for one in read_list(spec, "ports") if one.get("port") == port), None) or port
     return [
         PodPort(namespace, pod["metadata"]["name"], number)
@@ -108,11 +111,13 @@ async def open_session(
 async def _reach_service(
     api: ApiConnection, request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
 ) -> aiohttp.ClientResponse:
+    """Sends a request. If a Service cannot be reached directly, tries the proxy of the API server."""
     url = request.url
     host = request.url.host or ""
     names = f"{host}.".partition(".svc.")[0].rstrip(".").split(".")
     if ".svc." in f"{host}." or host.endswith(_POD_SUFFIX):
         request.proxy = None  # an HTTP_PROXY of the user's company does not know the cluster
+
     body = await request.body.as_bytes() if request.body else None
     try:
         return await send(request)
@@ -120,6 +125,7 @@ async def _reach_service(
         # The API server would not pass credentials on.
         if len(names) != 2 or not _PLAIN_HEADERS.issuperset(map(str.lower, request.headers)):
             raise
+
         path = locate_service_proxy(names[1], names[0], url) + url.raw_path
         with contextlib.suppress(aiohttp.ClientError, OSError):
             service = f"/api/v1/namespaces/{names[1]}/services/{names[0]}"
@@ -143,7 +149,10 @@ def locate_service_proxy(namespace: str, name: str, url: yarl.URL) -> str:
 async def send_through_proxy(
     api: ApiConnection, method: str, path: str, query: Mapping[str, str], body: Any, content_type: str | None
 ) -> aiohttp.ClientResponse:
-    """Raises ClientError or OSError, also for a status with which the API server reports its own failure."""
+    """Sends a request through the proxy of the API server.
+
+    Raises ClientError or OSError, also for a status with which the API server reports its own failure.
+    """
     response = await api.send(method, path, query=query, body=body, content_type=content_type, timeout=_PROXY_TIMEOUT)
     if response.status in _PROXY_FAILURES:
         response.raise_for_status()

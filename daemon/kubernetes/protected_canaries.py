@@ -32,7 +32,7 @@ class ProtectedCanaries:
             return {}
 
     async def write(self, namespace: str, entries: Mapping[str, str | None]) -> None:
-        """None removes an entry."""
+        """Merges ``entries`` into the namespace's ConfigMap, which is created if necessary. None removes an entry."""
         try:
             await self._put(namespace, entries)
         except errors.AlreadyExists:

@@ -20,7 +20,7 @@ class RouteCache(Protocol):
     def route(self, ref: RouteRef) -> Route | None: ...
 
     async def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends) -> str:
-        """The reason against a patch for a canary. Empty if it is allowed."""
+        """Returns why a patch for a canary is not allowed. Empty if it is allowed."""
         ...
 
 
@@ -41,7 +41,7 @@ class KubernetesRouteClient:
         return self._client
 
     def using(self, client: KubernetesClient) -> KubernetesRouteClient:
-        """The same client with another connection."""
+        """Returns a route client with the same cache and versions that sends its requests through ``client``."""
         other = KubernetesRouteClient(client, self._cache, self._cluster_domain)
         other.served = self.served
         return other

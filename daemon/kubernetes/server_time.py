@@ -15,13 +15,14 @@ from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import at
 
 _TIMEOUT_SECONDS = 2.0
-"""The start of a replica or a command waits for its first reading."""
+"""The time limit of one reading. It is short, because the start of a replica or a command waits for the first one."""
 _INTERVAL_SECONDS = 30.0
 _RETRY_SECONDS = 3.0
 _FURTHER_READINGS = 4
-"""They are sent at once, so that they use several connections, and can reach several API servers."""
+"""How many more readings are taken if the first differs from the local time. They are sent at once, so that they use
+several connections, and can reach several API servers."""
 _MAX_DIFFERENCE = datetime.timedelta(days=1)
-"""A time that is further from the local one is no reading of a clock, and can overflow."""
+"""The largest credible difference from the local time. A larger one is no reading of a clock, and can overflow."""
 
 
 class ServerTime:
@@ -35,7 +36,10 @@ class ServerTime:
         self.clock = ClusterClock(local, self._monotonic)
 
     async def start(self) -> None:
-        """Returns after the first attempt. If that fails, the clock shows the local time until a later one succeeds."""
+        """Starts to follow the API server's time, and returns after the first attempt.
+
+        If that fails, the clock shows the local time until a later attempt succeeds.
+        """
         self._task = asyncio.create_task(self._repeat(await self._set_clock()), name="server time")
 
     async def stop(self) -> None:
@@ -49,7 +53,7 @@ class ServerTime:
             delay = await self._set_clock()
 
     async def _set_clock(self) -> float:
-        """Returns the seconds until the next reading."""
+        """Sets the clock by new readings, and returns the seconds until the next reading."""
         first = await self._read()
         if first is None:
             return _RETRY_SECONDS
@@ -59,7 +63,7 @@ class ServerTime:
         return _INTERVAL_SECONDS
 
     async def _read(self) -> Reading | None:
-        """None after an error. The other requests to the API server report its cause."""
+        """Reads the API server's time once. Returns None after an error, whose cause the other requests report."""
         sent_at = self._monotonic()
         try:
             async with asyncio.timeout(_TIMEOUT_SECONDS):

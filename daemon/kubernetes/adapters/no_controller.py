@@ -71,7 +71,7 @@ class NoControllerAdapter:
         return history, history
 
     async def skip_analysis(self, canary: Canary, _template_hash: str, _now: datetime.datetime) -> Canary:
-        """The stable Deployment has no analysis."""
+        """Does nothing, because the stable Deployment has no analysis."""
         return canary
 
     async def restore_analysis(self, canary: Canary) -> Canary:

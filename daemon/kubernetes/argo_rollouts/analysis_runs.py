@@ -22,13 +22,13 @@ _PLACES = (
 _UNFINISHED = frozenset({"Pending", "Running"})
 _BAD = {"Failed": "has failed", "Error": "has ended with an error", "Inconclusive": "is inconclusive"}
 _LIMITS = (("failed", "failureLimit", 0), ("consecutiveError", "consecutiveErrorLimit", 4))
-"""A count of a metric's results, the limit that it may reach, and the default of this."""
+"""For each limit of a metric: the field that counts results, the field with the limit, and the limit's default."""
 _MAX_MESSAGE_LENGTH = 200
 _MAX_READ_LENGTH = 4096
 
 
 def read_analysis(status: Mapping[str, Any]) -> ControllerAnalysis | None:
-    """None unless a run is under way, or has not succeeded."""
+    """Describes the AnalysisRuns in a Rollout's status that are under way or have not succeeded. None without any."""
     texts = []
     has_failures = False
     unfinished = []
@@ -46,7 +46,10 @@ def read_analysis(status: Mapping[str, Any]) -> ControllerAnalysis | None:
 
 
 async def add_measurements(client: KubernetesClient, canary: Canary) -> Canary:
-    """Only an AnalysisRun shows the measurements that have failed before its end. Raises ExternalError."""
+    """Adds the failed measurements of unfinished AnalysisRuns to the canary's analysis. Raises ExternalError.
+
+    Only the AnalysisRun itself shows the measurements that have failed before its end.
+    """
     if canary.analysis is None or canary.analysis.has_failures:
         return canary
     runs = [await client.get(_ANALYSIS_RUNS, canary.ref.namespace, name) for name in canary.analysis.runs]

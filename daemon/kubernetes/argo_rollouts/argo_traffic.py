@@ -20,7 +20,7 @@ _GATEWAY_FIELDS = {"httpRoute": "HTTPRoute", "grpcRoute": "GRPCRoute", "tcpRoute
 
 
 def read_provider(strategy: Json) -> str:
-    """The provider of the first supported router or plugin. Without one, a description for messages."""
+    """The provider of the strategy's first supported router or plugin. Without one, a description for messages."""
     routers = _read_routers(strategy)
     for router in routers:
         for kind in ROUTE_KINDS.values():
@@ -30,16 +30,19 @@ def read_provider(strategy: Json) -> str:
 
 
 def read_canary_traffic(namespace: str, strategy: Json, status: Json, pod_share: float) -> ReportedTraffic:
-    """``pod_share`` is the canary's percentage of the ready pods."""
+    """Reads the weight and the routes of a ``canary`` strategy. ``pod_share`` is the canary's percentage of ready
+    pods."""
     routers = _read_routers(strategy)
     if not routers:
         return ReportedTraffic(pod_share, unread=(_BY_REPLICAS,), is_routed=False)
+
     routes = {router: tuple(_read_routes(namespace, router, options)) for router, options in routers.items()}
     unread = [f"Argo Rollouts with {router}" for router, refs in routes.items() if not refs]
     weights = mapping(mapping(status.get("canary")).get("weights"))
     experiments = _count_experiments(status)
     maximum = read_max_weight(strategy)
     weight = min(read_count(mapping(weights.get("canary")).get("weight")), maximum)
+
     return ReportedTraffic(
         weight=round(100 * weight / maximum, 4) if weights else pod_share,
         is_applied=bool(weights) and weights.get("verified") is not False and not experiments,
@@ -52,15 +55,16 @@ def read_canary_traffic(namespace: str, strategy: Json, status: Json, pod_share:
 
 
 def _count_experiments(status: Json) -> int:
-    """The Services of an experiment that have a weight."""
+    """Counts the Services of an experiment that have a weight."""
     additional = mapping(mapping(status.get("canary")).get("weights")).get("additional")
     return sum(read_count(mapping(one).get("weight")) > 0 for one in sequence(additional))
 
 
 def find_blocking_fields(strategy: Json, replicas: int) -> tuple[str, ...]:
-    """With ``dynamicStableScale``, an abort takes the steps in reverse order, each after the canary has lost pods.
+    """Returns the fields of the strategy with which an abort stops at the weight of an earlier step.
 
-    Argo Rollouts stops at a step for ever if one of these fields keeps the pods.
+    With ``dynamicStableScale``, an abort takes the steps in reverse order, each after the canary has lost pods. Argo
+    Rollouts stops at a step forever if one of these fields keeps the pods.
     """
     weights = (read_count(mapping(one).get("setWeight")) for one in sequence(strategy.get("steps")))
     pods = {math.ceil(replicas * weight / read_max_weight(strategy)) for weight in weights if weight}
@@ -74,7 +78,10 @@ def find_blocking_fields(strategy: Json, replicas: int) -> tuple[str, ...]:
 
 
 def read_blue_green_traffic(service: str, status: Json) -> ReportedTraffic:
-    """The active Service selects one version. The preview Service selects the new one until its pods are gone."""
+    """Reads the traffic of a ``blueGreen`` strategy, whose weight is 0% or 100%.
+
+    The active Service selects one version. The preview Service selects the new one until its pods are gone.
+    """
     active = text(mapping(status.get("blueGreen")).get("activeSelector"))
     is_switched = active == status.get("currentPodHash") != status.get("stableRS")
     return ReportedTraffic(
@@ -90,7 +97,7 @@ def read_destination_rule(strategy: Json) -> Json:
 
 
 def read_backends(namespace: str, strategy: Json, status: Json, find_subsets: SubsetLookup) -> CanaryBackends:
-    """The Services of the strategy, and the subsets of its DestinationRule."""
+    """Reads the backends of canary and stable: the Services of the strategy, and the subsets of its DestinationRule."""
     ping, pong = (text(mapping(strategy.get("pingPong")).get(name)) for name in ("pingService", "pongService"))
     is_ping_stable = mapping(status.get("canary")).get("stablePingPong") == "ping"
     alternating = {"stable": ping, "canary": pong} if is_ping_stable else {"stable": pong, "canary": ping}
@@ -112,19 +119,19 @@ def read_max_weight(strategy: Json) -> int:
 
 
 def read_count(value: object) -> int:
-    """Argo Rollouts leaves a number out if it is 0."""
+    """Reads a number of a Rollout. A missing one is 0, because Argo Rollouts leaves a number out if it is 0."""
     return lenient.count(value)
 
 
 def _read_routers(strategy: Json) -> dict[str, Json]:
-    """The options of each router and plugin."""
+    """The options of each router and plugin in ``trafficRouting``, by its name."""
     routing = mapping(strategy.get("trafficRouting"))
     built_in = {name: one for name, one in routing.items() if one is not None and name not in _ROUTING_OPTIONS}
     return {name: mapping(one) for name, one in (built_in | dict(mapping(routing.get("plugins")))).items()}
 
 
 def _read_routes(namespace: str, router: str, options: Json) -> Iterator[RouteRef]:
-    """The objects that one router writes. None for a router that no route kind supports."""
+    """Yields the route objects that one router writes, and nothing for a router that no route kind supports."""
     if router == "istio":
         for entry in sequence(options.get("virtualServices")) or [options.get("virtualService")]:
             name, *rest = text(mapping(entry).get("name")).split(".")

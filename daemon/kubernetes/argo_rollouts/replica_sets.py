@@ -1,4 +1,4 @@
-"""Reads the ReplicaSets of a Rollout from the API server, and scales that of an aborted revision."""
+"""Reads the ReplicaSets of a Rollout from the API server, and scales the ReplicaSet of an aborted revision."""
 
 from daemon.kubernetes.argo_rollouts.rollout import POD_HASH, read_replica_set
 from daemon.kubernetes.client import KubernetesClient

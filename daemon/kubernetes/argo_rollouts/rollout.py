@@ -32,7 +32,7 @@ _REVISION_HISTORY = "rollout.argoproj.io/revision-history"
 _DESIRED_REPLICAS = "rollout.argoproj.io/desired-replicas"
 REVISION_NUMBER = "rollout.argoproj.io/revision"
 _OTHER_DEGRADATIONS = ("ProgressDeadlineExceeded", "InvalidSpec")
-"""With these messages, a Rollout is ``Degraded`` and its canary keeps its traffic."""
+"""The messages with which a Rollout is ``Degraded`` while its canary keeps its traffic."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -41,13 +41,13 @@ class Rollout:
 
     canary: Canary
     strategy: Json | None
-    """``spec.strategy.canary``. None for ``blueGreen``."""
+    """The Rollout's ``spec.strategy.canary``. None for ``blueGreen``."""
     status: Json
     replicas: int
     has_deployment: bool
-    """A Deployment holds the pod template."""
+    """Whether a Deployment holds the pod template."""
     rollback_window: int = 0
-    """``spec.rollbackWindow.revisions``."""
+    """The Rollout's ``spec.rollbackWindow.revisions``."""
     preview_service: str = ""
 
 
@@ -60,9 +60,9 @@ class ReplicaSet:
     pods: Workload
     created_at: datetime.datetime | None
     scaled_for: str = ""
-    """The ``spec.replicas`` of the Rollout for which Argo Rollouts has last scaled it."""
+    """The ``spec.replicas`` of the Rollout for which Argo Rollouts has last scaled this ReplicaSet."""
     is_reused: bool = False
-    """An earlier release has had the same pod template."""
+    """Whether an earlier release has had the same pod template."""
 
 
 class ControlFields(marks.LoanFields):
@@ -76,7 +76,8 @@ class ControlFields(marks.LoanFields):
 
 @object_parser("Rollout")
 def parse_rollout(document: Json) -> Rollout | None:
-    """None if it has neither routes nor pods: no ``canary`` strategy, and no ``blueGreen`` with a pod template."""
+    """Parses a Rollout. Returns None if it has neither routes nor pods: no ``canary`` strategy, and no ``blueGreen``
+    with a pod template."""
     spec = mapping(document.get("spec"))
     strategies = mapping(spec.get("strategy"))
     reference = mapping(spec.get("workloadRef"))
@@ -154,10 +155,11 @@ def _read_canary(document: Json, strategy: Json, control: Json, *, deployment: s
 
 
 def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Mapping[str, ReplicaSet]) -> Canary:
-    """``replica_sets`` are those of the Rollout, by revision."""
+    """Completes a Rollout's canary with its pods, traffic and backends. ``replica_sets`` are its own, by revision."""
     canary = rollout.canary
     status = rollout.status
     strategy = rollout.strategy
+
     current = replica_sets.get(canary.revision)
     stable = replica_sets.get(canary.promoted_revision)
     pods = current.pods.replicas if current else read_count(status.get("updatedReplicas"))
@@ -165,6 +167,7 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
     stable_pods = stable.pods if stable else _estimate_stable(rollout)
     is_released = canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.FAILED}
     share = round(100 * ready / (ready + stable_pods.ready_replicas), 1) if ready and is_released else 0.0
+
     if strategy is None:
         traffic = argo_traffic.read_blue_green_traffic(canary.service, status)
         traffic = dataclasses.replace(traffic, preview_service=rollout.preview_service)
@@ -175,6 +178,7 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
     is_scaling = strategy is not None and _is_scaling(rollout, current, stable, is_routed=traffic.is_routed)
     if _is_in_rollback_window(rollout, replica_sets):
         traffic = dataclasses.replace(traffic, is_in_rollback_window=True)
+
     return dataclasses.replace(
         canary,
         analysis_started_at=_find_start(canary, current),
@@ -194,7 +198,10 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
 
 
 def _find_start(canary: Canary, current: ReplicaSet | None) -> datetime.datetime | None:
-    """The first release of a pod template begins with its ReplicaSet, whatever the clock of Argo Rollouts says."""
+    """The time at which the release has begun.
+
+    The first release of a pod template begins with its ReplicaSet, whatever the clock of Argo Rollouts says.
+    """
     started_at = canary.analysis_started_at
     if current is None or current.created_at is None or started_at is None or canary.is_start_estimated:
         return started_at
@@ -206,7 +213,7 @@ def _find_start(canary: Canary, current: ReplicaSet | None) -> datetime.datetime
 
 @object_parser("Rollout")
 def read_workload(document: Json) -> Workload | None:
-    """The pods of the canary's revision. None if another object holds the pod template (``workloadRef``)."""
+    """Reads the pods of the canary's revision. None if another object holds the pod template (``workloadRef``)."""
     spec = mapping(document.get("spec"))
     status = mapping(document.get("status"))
     if spec.get("workloadRef") or not spec.get("template"):
@@ -224,10 +231,11 @@ def read_workload(document: Json) -> Workload | None:
 
 @object_parser("ReplicaSet")
 def read_replica_set(document: Json) -> ReplicaSet | None:
-    """None if no Rollout owns it."""
+    """Parses a ReplicaSet. Returns None if no Rollout owns it."""
     metadata = document["metadata"]
     status = mapping(document.get("status"))
     revision = text(mapping(metadata.get("labels")).get(POD_HASH))
+
     for owner in map(mapping, sequence(metadata.get("ownerReferences"))):
         if revision and ObjectKind(text(owner.get("apiVersion")), text(owner.get("kind"))).is_of(ROLLOUTS):
             pods = deployments.read_deployment(document)
@@ -246,7 +254,10 @@ def read_replica_set(document: Json) -> ReplicaSet | None:
 
 
 def read_control_fields(document: Json) -> ControlFields:
-    """``managedFields`` shows whose abort it is: the client that changes a field owns it."""
+    """Reads whether a Rollout is aborted or paused, and by whom.
+
+    ``managedFields`` shows whose abort it is: the client that changes a field owns it.
+    """
     is_paused = bool(mapping(document.get("spec")).get("paused"))
     is_aborted = bool(mapping(document.get("status")).get("abort"))
     of_marks = marks.read_fields(document, KIND)
@@ -266,7 +277,10 @@ def _read_failure(document: Json, spec: Json, status: Json) -> ControllerFailure
 
 
 def _is_scaling(rollout: Rollout, current: ReplicaSet | None, stable: ReplicaSet | None, *, is_routed: bool) -> bool:
-    """With a router, stable needs all replicas, unless it shrinks with its weight."""
+    """Whether the ReplicaSets do not follow a change of ``spec.replicas`` yet.
+
+    With a router, stable needs all replicas, unless it shrinks with its weight.
+    """
     scaled_for = {one.scaled_for for one in (current, stable) if one is not None and one.pods.replicas}
     needs_all = is_routed and not rollout.canary.dynamic_stable_scale
     lacks_pods = needs_all and stable is not None and stable.pods.replicas < rollout.replicas
@@ -318,7 +332,10 @@ def _read_phase(status: Json, revision: str, stable_revision: str) -> CanaryPhas
 
 
 def _read_completion_change(document: Json, *, is_completed: bool) -> datetime.datetime | None:
-    """The condition ``Completed`` becomes false when a release starts, and true with the promotion."""
+    """The time at which the release has started or, with ``is_completed``, was promoted.
+
+    The condition ``Completed`` becomes false when a release starts, and true with the promotion.
+    """
     for condition in map(mapping, sequence(mapping(document.get("status")).get("conditions"))):
         if (condition.get("type"), condition.get("status")) == ("Completed", str(is_completed)):
             return controller_clock.read_time(condition.get("lastTransitionTime"), controller_clock.read_lead(document))
@@ -326,7 +343,10 @@ def _read_completion_change(document: Json, *, is_completed: bool) -> datetime.d
 
 
 def _estimate_stable(rollout: Rollout) -> Workload:
-    """Pods that are not ready count as pods of the canary, unless Argo Rollouts starts stable pods after an abort."""
+    """Estimates the stable pods from the Rollout's status, for lack of their ReplicaSet.
+
+    Pods that are not ready count as pods of the canary, unless Argo Rollouts starts stable pods after an abort.
+    """
     canary = rollout.canary
     status = rollout.status
     total, updated, ready = (read_count(status.get(name)) for name in ("replicas", "updatedReplicas", "readyReplicas"))
@@ -334,6 +354,7 @@ def _estimate_stable(rollout: Rollout) -> Workload:
         if rollout.strategy is None:
             ready = total  # with blueGreen, only the ready pods of the active version are counted
         ready = max(0, min(total - updated, ready - updated if canary.dynamic_stable_scale else ready))
+
     name = f"{canary.ref.name}-{canary.promoted_revision}"
     return Workload(
         canary.ref.namespace,

@@ -23,7 +23,7 @@ _CONTROLLER_MANAGER = "rollouts-controller"
 def read_failure(
     spec: Mapping[str, Any], status: Mapping[str, Any], abort_owners: Collection[str]
 ) -> ControllerFailure | None:
-    """For a ``Degraded`` Rollout. ``abort_owners`` are the field managers of ``status.abort``."""
+    """Reads why a Rollout is ``Degraded``. ``abort_owners`` are the field managers of ``status.abort``."""
     message = text(status.get("message"))[:_MAX_MESSAGE_LENGTH]
     if message.startswith("ProgressDeadlineExceeded"):
         return ControllerFailure(FailureKind.DEADLINE)
@@ -31,6 +31,7 @@ def read_failure(
         # The status shows it without a record, so no leader redacts it.
         quote = redact_known_secrets(message.removeprefix(_INVALID).split(" is invalid: ", 1)[-1])
         return ControllerFailure(FailureKind.INVALID_SPEC, quote=quote)
+
     abort = _ABORT.search(message)
     if abort is None:
         return ControllerFailure(FailureKind.UNKNOWN, quote=message) if status.get("abort") else None

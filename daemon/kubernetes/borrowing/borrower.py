@@ -19,7 +19,7 @@ type Plan = Callable[[Edit], object]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Borrower:
-    """For one object. Each method returns the object as it is afterwards."""
+    """Borrows fields of one object, and gives them back. Each method returns the object as it is afterwards."""
 
     client: KubernetesClient
     actor: Actor
@@ -31,14 +31,17 @@ class Borrower:
         return await self.change(lambda edit: edit.borrow(loan))
 
     async def give_back(self, *borrowed: Loan) -> Json:
-        """Also finishes a hand-over that was interrupted."""
+        """Gives these loans back. It also finishes a hand-over that was interrupted."""
         return await self.change(lambda edit: edit.give_back(*borrowed))
 
     async def change(self, plan: Plan, version: str = "") -> Json:
         return await self.hand_over(await self.write(plan, version))
 
     async def write(self, plan: Plan, version: str = "") -> Json:
-        """Only the first write. ``plan`` runs again after a conflict, unless the caller requires one ``version``."""
+        """Sends the write that ``plan`` describes, without the hand-over.
+
+        ``plan`` runs again after a conflict, unless the caller requires one ``version``.
+        """
 
         async def attempt() -> Json:
             document = await self.read()
@@ -49,7 +52,7 @@ class Borrower:
         return await (attempt() if version else conflicts.retry(attempt))
 
     async def hand_over(self, document: Json) -> Json:
-        """``document`` is the answer to the first write."""
+        """Gives the written fields to their earlier managers. ``document`` is the answer to the first write."""
 
         def plan(edit: Edit) -> None:
             edit.hand_over(self.resource.kind)

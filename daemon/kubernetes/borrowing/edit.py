@@ -23,14 +23,17 @@ from daemon.util.parsing.lenient import at, mapping
 
 
 class Edit:
-    """The changes of one version of an object. ``document`` has those that are planned so far."""
+    """Collects changes of one version of an object. ``document`` is the object with the changes planned so far."""
 
     def __init__(self, stored: Json) -> None:
         self.stored = stored
         self.document: dict[str, Any] = copy.deepcopy(dict(stored))
 
     def borrow(self, loan: Loan, value: Any = None) -> None:
-        """Without ``value``, the loan has it. A field that the team has given this value stays the team's."""
+        """Sets the loan's field to ``value``, or else to the loan's own value, and adds the mark.
+
+        A field that the team has given this value stays the team's.
+        """
         present = at(self.document, *loan.path)
         own = marks.find_in_force(self.document, loan)
         original = own.original if own else present
@@ -75,7 +78,7 @@ class Edit:
         return managed_fields.list_owners(self.stored, *path) <= {FIELD_MANAGER}
 
     def _set(self, path: Path, value: Any) -> None:
-        """None removes the field."""
+        """Sets the field at ``path`` in ``document``. None removes the field."""
         if value is None and at(self.document, *path) is None:
             return
         parent = self.document
@@ -88,7 +91,10 @@ class Edit:
             parent[path[-1]] = value
 
     def hand_over(self, kind: str) -> None:
-        """Pullback gives up all fields but those of the status, where no apply can conflict with it."""
+        """Gives borrowed fields to their earlier managers, and removes the marks of loans that have ended.
+
+        Pullback gives up all fields but those of the status, where no apply can conflict with it.
+        """
         entries = managed_fields.list_entries(self.stored)
         entries = [entry for entry in entries if entry.get("manager") != FIELD_MANAGER or entry.get("subresource")]
         for loan in loans.list_loans(kind):
@@ -111,7 +117,7 @@ class Edit:
 
 
 def _reduce(owner: Json, path: Path) -> Json:
-    """An entry of ``managedFields`` with nothing but this field."""
+    """Reduces an entry of ``managedFields`` to the field at ``path``."""
     keys = [f"f:{name}" for name in path]
     fields = functools.reduce(lambda inner, key: {key: inner}, reversed(keys), at(owner, "fieldsV1", *keys))
     return {**owner, "fieldsV1": fields}

@@ -15,7 +15,10 @@ from daemon.util.parsing.lenient import at, mapping, sequence
 
 
 def name_object(document: Json) -> str:
-    """Without the uid, because an object that is created again from a copy still has Pullback's value."""
+    """The name by which a mark refers to its object.
+
+    It has no uid, because an object that is created again from a copy still has Pullback's value.
+    """
     return f"{at(document, 'metadata', 'namespace')}/{at(document, 'metadata', 'name')}"
 
 
@@ -25,7 +28,10 @@ def dump(document: Json, mark: Mark) -> str:
 
 
 def read(document: Json, loan: Loan) -> Mark | None:
-    """None without a mark of this object. An unreadable mark has no original, so its field is removed."""
+    """Reads the mark of a loan. Returns None if there is none, or if it names another object.
+
+    An unreadable mark has no original, so its field is removed when the loan is given back.
+    """
     stored = at(document, "metadata", "annotations", loan.annotation)
     if stored is None:
         return earlier.read_mark(document, loan, lambda: _list_other_owners(document, loan))
@@ -45,6 +51,7 @@ def read(document: Json, loan: Loan) -> Mark | None:
 
 
 def find_in_force(document: Json, loan: Loan) -> Mark | None:
+    """Returns the mark of a loan that is active: the field has Pullback's value, and the team has not taken it over."""
     mark = read(document, loan)
     if mark is None or not loan.is_own(at(document, *loan.path), mark):
         return None
@@ -53,7 +60,7 @@ def find_in_force(document: Json, loan: Loan) -> Mark | None:
 
 
 def is_owned_by_team(document: Json, loan: Loan) -> bool:
-    """Whether another client has written the field without its mark. One that has written both has applied a copy."""
+    """Whether another client has written the loan's field without the mark. A client that wrote both applied a copy."""
     keys = _list_mark_keys(loan)
     owners = _list_other_owners(document, loan)
     return any(not any(managed_fields.owns(owner, "metadata", "annotations", key) for key in keys) for owner in owners)
@@ -76,12 +83,12 @@ def _list_mark_keys(loan: Loan) -> tuple[str, ...]:
 
 
 def has_mark(document: Json, loan: Loan) -> bool:
-    """Also one that is copied, or whose loan has ended."""
+    """Whether the object has a mark of this loan, even one that is copied or whose loan has ended."""
     return loan.annotation in mapping(at(document, "metadata", "annotations")) or read(document, loan) is not None
 
 
 def list_ended(document: Json, kind: str) -> Iterator[Loan]:
-    """The loans whose mark must go."""
+    """Lists the loans that are not active but still have a mark, which must be removed."""
     return (loan for loan in loans.list_loans(kind) if has_mark(document, loan) and not find_in_force(document, loan))
 
 

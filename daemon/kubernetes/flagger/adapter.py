@@ -95,8 +95,11 @@ class FlaggerAdapter:
         return target, await self._client.get(DEPLOYMENTS, canary.workload_namespace, canary.stable_workload)
 
     async def skip_analysis(self, canary: Canary, template_hash: str, now: datetime.datetime) -> Canary:
-        """The interval stays. After a change of it, Flagger can run two passes at once. If both promote, the second
-        copies the 0 replicas of the canary to the primary."""
+        """Lets Flagger promote this pod template without an analysis, and ends any suspension.
+
+        The interval stays as it is. After a change of it, Flagger can run two passes at once. If both promote, the
+        second copies the 0 replicas of the canary to the primary.
+        """
 
         def plan(edit: Edit) -> None:
             plan_suspension(edit, None)

@@ -22,7 +22,7 @@ from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import at, field_text, mapping, sequence, string_map
 
 ANALYSIS_SKIPPED = "pullback.dev/analysis-skipped"
-"""JSON of ``SkippedAnalysis``."""
+"""The annotation that holds a ``SkippedAnalysis`` as JSON."""
 
 FAILING_CHECKS = 1_000_000_000
 """Pullback adds this to ``status.failedChecks`` to make Flagger fail a release. The rest is Flagger's own count."""
@@ -32,7 +32,7 @@ DRILL = "pullback.dev/drill"
 affect a canary that Flagger controls."""
 
 WEBHOOK_PATH = "/webhooks/flagger/"
-"""A webhook calls Pullback if its path ends with this and its type. Host names do not matter."""
+"""The start of a webhook's path. A webhook calls Pullback if its path ends with this and its type, on any host."""
 
 HOLD_ONLY = {"pullback": "hold-only"}
 """The ``metadata`` of a webhook that waits during a hold, but for no soak time, check or approval."""
@@ -48,21 +48,26 @@ _WEBHOOK_TIMEOUTS = {
     WebhookType.POST_ROLLOUT: "3s",
     WebhookType.EVENT: "3s",
 }
-"""Flagger calls the webhooks one after another. The sum is less than an interval of 30 s."""
+"""The timeout of each type of webhook. Flagger calls them one after another, and the sum is below an interval of 30
+s."""
 
 COUNTED_WEBHOOKS = frozenset({WebhookType.PRE_ROLLOUT, WebhookType.ROLLOUT})
-"""Types for which Flagger counts each response other than 200 as a failed check.
+"""The webhook types for which Flagger counts each response other than 200 as a failed check.
 
-If Pullback does not respond, they fail a healthy canary. With the other types the canary stays at its weight."""
+If Pullback does not respond, they fail a healthy canary. With the other types the canary stays at its weight.
+"""
 
 _CHECKSUM_START = 0x6C69F207
-"""FNV-1a (32 bits) of ``(struct { TrackedConfigs *map[string]string; LastAppliedSpec string })`` and
-``{TrackedConfigs:(*map[string]string)``. go-spew prints this for ``%#v`` before the values that Flagger hashes."""
+"""The state of Flagger's checksum after its constant prefix.
+
+It is FNV-1a (32 bits) of ``(struct { TrackedConfigs *map[string]string; LastAppliedSpec string })`` and
+``{TrackedConfigs:(*map[string]string)``. go-spew prints this for ``%#v`` before the values that Flagger hashes.
+"""
 _SAFE_DIGITS = str.maketrans("0123456789", "456789bcdf")
-"""``rand.SafeEncodeString`` of Kubernetes for decimal digits."""
+"""Translates decimal digits as ``rand.SafeEncodeString`` of Kubernetes does."""
 _DEFAULT_WEBHOOK_SECONDS = 10.0
 _DEFAULT_INTERVAL_SECONDS = 60.0
-"""Of the analysis, and of the window of a metric."""
+"""Flagger's default for the interval of an analysis, and for the window of a metric."""
 _PHASES = {phase.value: phase for phase in CanaryPhase}
 
 
@@ -85,6 +90,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     is_stepping = phase in {CanaryPhase.PROGRESSING, CanaryPhase.PROMOTING}
     last_step = status.get("lastTransitionTime") if is_stepping else conditions[0].get("lastUpdateTime")
     lead = controller_clock.read_lead(document)
+
     return Canary(
         ref=CanaryRef(metadata.get("namespace", ""), metadata["name"]),
         uid=str(metadata.get("uid", "")),
@@ -137,6 +143,7 @@ def _read_own_changes(document: Mapping[str, Any]) -> dict[str, Any]:
     is_suspended = bool(at(document, *loans.SUSPEND.path))
     is_owned = is_suspended and marks.is_owned_by_team(document, loans.SUSPEND)
     copy = annotations.get(webhook_copy.ANNOTATION)
+
     return {
         **of_marks,
         "suspended": is_suspended and loans.SUSPEND not in borrowed,
@@ -158,13 +165,13 @@ def list_with_lost_webhooks(document: Mapping[str, Any]) -> list[Mapping[str, An
 
 
 def _count_failed_checks(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> tuple[int, int]:
-    """Their number, and the number that ends the release."""
+    """Returns the number of Flagger's own failed checks, and the number that ends the release."""
     failed = (_read_integer(status.get("failedChecks")) or 0) % FAILING_CHECKS
     return failed, _read_integer(analysis.get("threshold")) or 1
 
 
 def _read_failure(analysis: Mapping[str, Any], status: Mapping[str, Any]) -> ControllerFailure | None:
-    """Flagger fails the revision one interval after the last failed check."""
+    """Returns a failure once the failed checks reach their threshold. Flagger fails the revision one interval later."""
     failed, threshold = _count_failed_checks(analysis, status)
     return ControllerFailure(FailureKind.CHECK) if failed >= threshold else None
 
@@ -177,7 +184,7 @@ def _read_failed_checks(analysis: Mapping[str, Any], status: Mapping[str, Any]) 
 
 
 def build_webhooks(url: str, namespace: str, password: str, *, with_counted: bool = False) -> list[dict[str, Any]]:
-    """``spec.analysis.webhooks`` for the canaries of a namespace.
+    """Builds Pullback's entries of ``spec.analysis.webhooks`` for the canaries of a namespace.
 
     ``url`` is the URL of Pullback without a path. ``with_counted`` includes the types in ``COUNTED_WEBHOOKS``.
     """
@@ -221,7 +228,10 @@ def write_skipped_analysis(skipped: SkippedAnalysis) -> str:
 
 
 def _read_skipped_analysis(value: str | None, borrowed: Set[Loan]) -> SkippedAnalysis | None:
-    """A loan that the annotation does not explain belongs to no pod template, so the leader gives it back."""
+    """Parses the annotation ``ANALYSIS_SKIPPED``. Returns None if Pullback does not skip the analysis.
+
+    A loan that the annotation does not explain belongs to no pod template, so the leader gives it back.
+    """
     if not value and borrowed.isdisjoint({loans.SKIP_ANALYSIS, loans.RESUME}):
         return None
     try:
@@ -235,12 +245,18 @@ def _read_skipped_analysis(value: str | None, borrowed: Set[Loan]) -> SkippedAna
 
 
 def starts_without_gate(analysis: Mapping[str, Any]) -> bool:
-    """Before an A/B test, or blue-green with a mirror, only ``pre-rollout`` can keep requests from the new pods."""
+    """Whether the analysis is an A/B test, or blue-green with a mirror.
+
+    Before these, only the webhook ``pre-rollout`` can keep requests from the new pods.
+    """
     return bool(_read_integer(analysis.get("iterations"))) and not _is_plain_blue_green(analysis)
 
 
 def _read_lookback(analysis: Mapping[str, Any]) -> float | None:
-    """Flagger first checks its metrics one interval after the first weight. Without weights, it checks them at 0%."""
+    """The seconds before the first weight that Flagger's metrics can see. None if the analysis has no metrics.
+
+    Flagger first checks its metrics one interval after the first weight. Without weights, it checks them at 0%.
+    """
     windows = [_read_interval(mapping(metric)) for metric in sequence(analysis.get("metrics"))]
     if not windows:
         return None
@@ -252,12 +268,16 @@ def _read_interval(fields: Mapping[str, Any]) -> float:
 
 
 def _is_plain_blue_green(analysis: Mapping[str, Any]) -> bool:
-    """An A/B test and a mirror have iterations too, but they give the canary requests of users."""
+    """Whether the analysis is blue-green without requests of users.
+
+    An A/B test and a mirror have iterations too, but they give the canary requests of users.
+    """
     return bool(_read_integer(analysis.get("iterations"))) and not (analysis.get("match") or analysis.get("mirror"))
 
 
 def _read_weight_steps(analysis: Mapping[str, Any]) -> tuple[float, ...]:
-    """Multiples of ``stepWeight`` until ``maxWeight`` (100 by default) is reached, else ``stepWeights``."""
+    """The weights of the analysis: multiples of ``stepWeight`` until ``maxWeight`` (100 by default) is reached, or else
+    ``stepWeights``."""
     if _read_integer(analysis.get("iterations")):
         return ()  # blue/green or A/B testing, for which Flagger ignores the steps
     step = _read_integer(analysis.get("stepWeight"))

@@ -11,7 +11,7 @@ CONFIG_MAP_PREFIX = "configmap/"
 
 
 def hash_configs(configs: Mapping[str, Any]) -> str:
-    """``Canary.config_hash`` for these digests. Empty if there are none."""
+    """Computes ``Canary.config_hash`` from Flagger's digests. Empty if there are none."""
     if not configs:
         return ""
     return hashlib.sha256(json.dumps(configs, sort_keys=True).encode()).hexdigest()[:10]

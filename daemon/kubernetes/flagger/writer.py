@@ -38,7 +38,7 @@ class FlaggerWriter:
     find_actor: Callable[[CanaryRef], Actor] = lambda ref: Actor(ref.namespace)
 
     async def change(self, ref: CanaryRef, plan: Plan, version: str = "") -> Canary:
-        """See ``Borrower.change``."""
+        """Applies ``plan`` to a ``Canary`` with ``Borrower.change``, and returns the canary as it is afterwards."""
         borrower = Borrower(self.client, self.find_actor(ref), CANARIES, namespace=ref.namespace, name=ref.name)
         return read_canary(await borrower.change(plan, version))
 

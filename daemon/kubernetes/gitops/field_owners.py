@@ -30,7 +30,10 @@ def find_weight_fields(route: Route, canary: Canary) -> tuple[str, ...]:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class FieldOwners:
-    """Each method reads the current objects. An object that cannot be read has no owner, and no write reaches it."""
+    """Finds the GitOps owners of a canary's fields. Each method reads the current objects.
+
+    An object that cannot be read has no owner, and no write reaches it.
+    """
 
     client: KubernetesClient
     argocd_namespace: str
@@ -47,26 +50,30 @@ class FieldOwners:
         return owned
 
     async def of_template(self, canary: Canary) -> FieldOwner | None:
-        """The pod template that ``revert`` and ``finish`` write."""
+        """Finds the owner of the pod template that ``revert`` and ``finish`` write."""
         with contextlib.suppress(errors.ExternalError):
             _, document = await ADAPTERS[canary.controller](self.client, USER).read_workload(canary)
             return await self._find(document, "/spec/template")
         return None
 
     async def of_replicas(self, canary: Canary) -> FieldOwner | None:
-        """Argo Rollouts scales its own ReplicaSets."""
+        """Finds the owner of the replicas of the canary's Deployment. None with Argo Rollouts, which scales
+        ReplicaSets."""
         if controller_of(canary).traits.revision_label or not canary.workload:
             return None
         return await self.of_field(DEPLOYMENTS, canary.workload_namespace, canary.workload, "/spec/replicas")
 
     async def of_pause(self, canary: Canary) -> FieldOwner | None:
-        """The pause of all other canaries is an annotation or a status, which Git does not state."""
+        """Finds the owner of ``spec.paused`` of a Rollout without a pause step.
+
+        The pause of all other canaries is an annotation or a status, which Git does not state.
+        """
         if controller_of(canary).traits.resource != ROLLOUTS or has_pause_step(canary):
             return None
         return await self.of_field(ROLLOUTS, canary.ref.namespace, canary.ref.name, "/spec/paused")
 
     async def of_selectors(self, canary: Canary) -> list[FieldOwner]:
-        """Argo Rollouts adds the revision to the selectors of its Services."""
+        """Finds the owners of the Services' selectors to which Argo Rollouts adds the revision."""
         if not controller_of(canary).traits.revision_label:
             return []
         services = sorted(whole_services(canary.backends.canary | canary.backends.stable))

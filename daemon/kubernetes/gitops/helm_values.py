@@ -15,7 +15,10 @@ _PERCENTAGE = re.compile(r"[0-9]{1,3}(\.[0-9]{1,3})?")
 
 
 def find_weights(spec: Mapping[str, Any]) -> tuple[tuple[str, float], ...]:
-    """The numbers whose path has the word ``weight`` or ``percent``. Files of values are not in the cluster."""
+    """Returns the numeric Helm values whose path has the word ``weight`` or ``percent``, each with its path.
+
+    Files of values are not read, because they are not in the cluster.
+    """
     values = dict(itertools.islice(_list_values(spec), _MAX_VALUES))
     named = ((path, one) for path, one in values.items() if _WEIGHT_NAME.fullmatch(path[:101]))
     return tuple(
@@ -26,7 +29,7 @@ def find_weights(spec: Mapping[str, Any]) -> tuple[tuple[str, float], ...]:
 
 
 def _list_values(spec: Mapping[str, Any]) -> Iterator[tuple[str, object]]:
-    """A later value replaces an earlier one, as in Argo CD."""
+    """Yields each Helm value of ``spec`` with its path. A later value replaces an earlier one, as in Argo CD."""
     yield from _flatten(spec.get("values"))
     for source in sequence(spec.get("sources"))[:_MAX_DEPTH] or [spec.get("source")]:
         helm = mapping(mapping(source).get("helm"))

@@ -35,7 +35,7 @@ def is_ignored(kind: FollowUpKind, spec: Json, document: Json, pointer: str) -> 
 
 
 def add_shared_rules(spec: Json, config_map: Json, document: Json) -> Json:
-    """The ``spec`` of an Application with the rules that ``argocd-cm`` has for all objects of this kind."""
+    """Returns the ``spec`` of an Application plus the rules that ``argocd-cm`` has for the kind of ``document``."""
     data = mapping(config_map.get("data"))
     identity = _read_identity(document)
     name = f"{identity['group']}/{identity['kind']}".lstrip("/")
@@ -47,7 +47,7 @@ def add_shared_rules(spec: Json, config_map: Json, document: Json) -> Json:
 
 
 def read_yaml(value: object) -> Json:
-    """The mapping in a text. Empty if the text is invalid or too long."""
+    """Parses a text as a YAML mapping. Empty if the text is invalid or too long."""
     if isinstance(value, str) and len(value) <= _MAX_YAML_LENGTH:
         with contextlib.suppress(errors.ConfigurationError):
             return mapping(strict_yaml.load(value, ""))
@@ -97,7 +97,7 @@ def _list_managed_paths(entry: Json) -> Iterator[list[str]]:
 
 
 def _split_jq_path(expression: str) -> list[str]:
-    """A ``select`` counts as true for every entry."""
+    """Splits a jq path expression into its steps. A ``select`` counts as true for every entry."""
     steps = _JQ_STEP.findall(_JQ_FILTER.sub("", expression[:_MAX_EXPRESSION_LENGTH]))
     return ["".join(step) or _ANY for step in steps]
 
@@ -115,12 +115,15 @@ def _list_flux_paths(holder: Json, document: Json) -> Iterator[list[str]]:
 
 
 def _matches(pattern: str, value: str) -> bool:
-    """Flux takes a regular expression. This reads alternatives and ``.*``, whose time to match has a limit."""
+    """Whether ``value`` matches a pattern in the target of a Flux rule.
+
+    Flux takes a regular expression. This reads only alternatives and ``.*``, whose time to match has a limit.
+    """
     choices = pattern.strip("^$()").split("|")
     return not pattern or any(fnmatch.fnmatchcase(value, one.replace(".*", "*").replace("\\", "")) for one in choices)
 
 
 def _selects(selector: str, values: Mapping[str, str]) -> bool:
-    """Reads only ``key`` and ``key=value``. Other requirements select nothing."""
+    """Whether a selector matches ``values``. Requirements other than ``key`` and ``key=value`` select nothing."""
     requirements = (one.strip().replace("==", "=").partition("=") for one in selector.split(",") if one.strip())
     return all(key in values and (not sign or values[key] == value) for key, sign, value in requirements)

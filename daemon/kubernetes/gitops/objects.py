@@ -29,7 +29,7 @@ KUSTOMIZATIONS = Resource("kustomize.toolkit.fluxcd.io", "v1", "kustomizations",
 HELM_RELEASES = Resource("helm.toolkit.fluxcd.io", "v2", "helmreleases", "HelmRelease")
 
 SUSPENDED = "pullback.dev/suspended"
-"""JSON with the holders of a suspension. It is on the GitOps object, because a revert has no record."""
+"""The annotation with the holders of a suspension, as JSON. It is on the GitOps object: a revert has no record."""
 
 ARGOCD_CONFIG = "argocd-cm"
 RESOURCES = {
@@ -46,7 +46,7 @@ _OPTIONAL_FIELDS = (
     "/spec/analysis/",
     "/spec/skipAnalysis",
 )
-"""A manifest can omit these. It always states the rules of a route and a pod template."""
+"""The fields that a manifest can omit. A manifest always states the rules of a route and a pod template."""
 
 
 async def find_field_owner(
@@ -61,6 +61,7 @@ async def find_field_owner(
     target = fields["ref"]
     labels = fields["labels"]
     annotations = fields["annotations"]
+
     for owner in field_owner.find_named_owners(target, labels, annotations, argocd_namespace):
         if not _has_deployed(owner, document) or not _is_in_git(owner, document, pointer):
             continue
@@ -68,6 +69,7 @@ async def find_field_owner(
             found = await client.get(RESOURCES[owner.kind], owner.namespace, owner.name)
         except errors.ExternalError as error:
             return FieldOwner(owner, target, pointer=pointer, undo=Undo.UNKNOWN, problem=_describe_failed_read(error))
+
         state = read_state(owner, found, target)
         if state.lists_route:
             spec = mapping(found.get("spec"))
@@ -75,6 +77,7 @@ async def find_field_owner(
                 with contextlib.suppress(errors.ExternalError):  # few users may read it
                     shared = await client.get(CONFIG_MAPS, argocd_namespace, ARGOCD_CONFIG)
                     spec = ignore_rules.add_shared_rules(spec, shared, document)
+
             undo = _judge(state, spec, document, pointer)
             is_left_alone = undo is Undo.NEVER or (
                 ignore_rules.skips_unchanged_objects(owner.kind, spec)
@@ -123,7 +126,10 @@ def _list_entries(owner: GitOpsOwner, document: Mapping[str, Any]) -> list[Mappi
 
 
 def _has_deployed(owner: GitOpsOwner, document: Mapping[str, Any]) -> bool:
-    """Helm charts also set one of the labels of Argo CD. Then only its field manager shows that Argo CD is in use."""
+    """Whether ``owner`` has deployed the object, and is not just named by one of its labels.
+
+    Helm charts also set one of the labels of Argo CD. Then only its field manager shows that Argo CD is in use.
+    """
     metadata = mapping(document.get("metadata"))
     keys = {*mapping(metadata.get("labels")), *mapping(metadata.get("annotations"))}
     is_tracked = not keys.isdisjoint({field_owner.TRACKING_ANNOTATION, field_owner.TRACKING_LABEL})
@@ -153,6 +159,7 @@ def _contains(value: object, path: list[str]) -> bool:
 
 
 def _judge(state: GitOpsState, spec: Mapping[str, Any], document: Mapping[str, Any], pointer: str) -> Undo:
+    """Decides when the GitOps controller undoes a change of the field ``pointer`` of ``document``."""
     metadata = mapping(document.get("metadata"))
     owner_kind = state.owner.kind
     marks = string_map(metadata.get("labels")) | string_map(metadata.get("annotations"))
@@ -174,6 +181,7 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
     managed_field = "/".join(f"f:{part}" for part in loan.path)
     fields = kind.read_metadata(owner.kind.value, document, managed_field=managed_field)
     spec = fields["spec"]
+
     if is_application:
         automated = mapping(spec.get("syncPolicy")).get("automated")
         value = mapping(automated).get("selfHeal")
@@ -184,6 +192,7 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
         value = spec.get("suspend")
         is_reconciling = value is not True
         inactive_reason = "is suspended already"
+
     drift_mode = mapping(spec.get("driftDetection")).get("mode")
     is_synced = route is not None and _find_resource(fields["status"], route).get("status") == "Synced"
     return GitOpsState(
@@ -205,7 +214,7 @@ def read_state(owner: GitOpsOwner, document: Mapping[str, Any], route: RouteRef 
 
 
 def _is_deploying(document: Mapping[str, Any], status: Mapping[str, Any]) -> bool:
-    """After a failure, Flux keeps the condition with another reason."""
+    """Whether the GitOps controller is deploying. After a failure, Flux keeps ``Reconciling`` with another reason."""
     conditions = map(mapping, sequence(status.get("conditions")))
     running = ("Reconciling", "True", "Progressing")
     return bool(document.get("operation")) or any(
@@ -251,7 +260,7 @@ def _has_in_inventory(owner: GitOpsOwner, spec: Mapping[str, Any], status: Mappi
 
 
 def _read_suspension(annotation: str | None, mark: Mark | None) -> Suspension | None:
-    """An invalid annotation counts as absent, because other people can write it too."""
+    """Parses the annotation ``SUSPENDED``. An invalid one counts as absent, because other people can write it too."""
     fields = mapping(SUSPENSION.upgrade(_decode(annotation or "null")))
     holders = fields.get("holders")
     if not isinstance(holders, list):

@@ -15,7 +15,7 @@ from daemon.util import errors
 from daemon.util.parsing.fields import read_mapping, read_text
 
 SCHEMA_VERSION = 15
-"""The description of both definitions ends with this number. Raise it in a release that adds a field or a value."""
+"""The number that ends the description of both definitions. Raise it in a release that adds a field or a value."""
 UPDATE_COMMAND = "kubectl apply -f helm/pullback/crds/"
 
 _VERSION = re.compile(r"Schema version (\d{1,9})\.")
@@ -23,7 +23,7 @@ _RECHECK_SECONDS = 600.0
 
 
 async def describe_outdated(client: KubernetesClient) -> str:
-    """Empty if the definitions are current. Raises ExternalError."""
+    """Describes which definitions are outdated or missing. Empty if they are current. Raises ExternalError."""
     document = await client.get_path(f"/openapi/v3/apis/{ROLLBACKS.api_version}")
     schemas = read_mapping(document.get("components"), "schemas")
     outdated = []
@@ -40,7 +40,7 @@ async def describe_outdated(client: KubernetesClient) -> str:
 
 
 class DefinitionCheck:
-    """Keeps ``warning`` up to date."""
+    """Checks the custom resource definitions at intervals, and keeps ``warning`` up to date."""
 
     def __init__(self, client: KubernetesClient, *, retry_seconds: float, report: Callable[[str], None]) -> None:
         self._client = client

@@ -15,12 +15,12 @@ from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import mapping
 
 _MAX_REQUESTS = 20
-"""As in the definition."""
+"""The most requests that a ``Freeze`` can have, as in its custom resource definition."""
 
 
 @object_parser("Freeze")
 def read_freeze(document: Mapping[str, Any]) -> Freeze:
-    """An object without a request freezes too."""
+    """Parses a ``Freeze``. An object without a request freezes too."""
     metadata = document["metadata"]
     spec = mapping(document.get("spec"))
     status = mapping(document.get("status"))
@@ -45,7 +45,7 @@ class KubernetesFreezeClient:
         return read_freeze(await self.client.get(FREEZES, namespace, NAME))
 
     async def create(self, freeze: Freeze) -> Freeze:
-        """Raises AlreadyExists."""
+        """Creates the namespace's ``Freeze``. Raises AlreadyExists if it has one."""
         spec = {"requests": _limit(freeze.requests), "passages": dict(freeze.passages)}
         body = {"apiVersion": FREEZES.api_version, "kind": FREEZES.kind, "metadata": {"name": NAME}, "spec": spec}
         return read_freeze(await self.client.create(DAEMON, FREEZES, freeze.namespace, msgspec.to_builtins(body)))
@@ -57,7 +57,7 @@ class KubernetesFreezeClient:
         return await self._change(freeze, {"spec": {"passages": {name: passage}}})
 
     async def record(self, freeze: Freeze, passages: Mapping[str, Passage], shares: Mapping[str, Share]) -> Freeze:
-        """The leader's write. Other entries stay."""
+        """Stores the passages and shares that the leader has observed. Other entries stay."""
         status = {"observed": True, "shares": dict(shares)}
         return await self._change(freeze, {"spec": {"passages": dict(passages)}, "status": status})
 

@@ -50,28 +50,29 @@ _UNKNOWN: Mapping[type, enum.Enum] = {
         StartCause.UNKNOWN,
     )
 }
-"""What a state of a later release counts as. Other unknown states make their section unreadable."""
+"""For each enum, the member that a state of a later release counts as. Other unknown states make a section
+unreadable."""
 _KEYS: Mapping[type, str] = {DeliveryState: "channel", ImageDigest: "image"}
-"""An entry without this field is left out."""
+"""The field that identifies a list entry of each class. An entry without it is left out."""
 _SPARSE = frozenset({"stable_pods", "is_suppressed", "matched_by"})
-"""Older definitions lack these fields, so their default is not written."""
+"""The fields whose default is not written, because older definitions lack them."""
 _FIELD_WRITERS: Mapping[str, Callable[[Any], Any]] = {
     **dict.fromkeys(("detail", "error", "message"), lambda text: text[: status_fields.MAX_TEXT_LENGTH]),
     "has_failed_checks": lambda has_failed: has_failed or None,
 }
 _MAX_ENTRIES = 2_000
-"""Only the lists about routes can be longer."""
+"""The most entries that are read from a list. Only the lists about routes can be longer."""
 
 _converter = cattrs.Converter(detailed_validation=False)
 
 
 def read[T](kind: type[T], stored: object) -> T | None:
-    """None if the section is missing or unreadable."""
+    """Reads a section of a record as ``kind``. Returns None if the section is missing or unreadable."""
     return _converter.structure(stored, kind | None)  # type: ignore[arg-type]
 
 
 def read_fields(kind: type, stored: Mapping[str, Any], names: frozenset[str]) -> dict[str, Any]:
-    """Those of these fields of ``kind`` that the section has."""
+    """Reads the fields of ``kind`` that are in ``names``, as far as the section has them."""
     return {
         field.name: read_value(value, field.type)
         for stored_name, field, read_value in _list_readers(kind, names)
@@ -86,7 +87,8 @@ def _list_readers(kind: type, names: frozenset[str]) -> list[tuple[str, Any, Cal
 
 
 def write_fields(kind: type, values: Mapping[str, Any]) -> dict[str, Any]:
-    """A merge patch. None removes a field, and a list replaces the stored one."""
+    """Converts values of fields of ``kind`` to a merge patch. None removes a field, and a list replaces the stored
+    one."""
     return {_name(kind, name): write(value) for name, value in values.items()}
 
 
@@ -160,7 +162,7 @@ def _build_list_reader(kind: Any) -> Callable[[Any, Any], Any]:
 
 
 def _write_list(entries: tuple[Any, ...]) -> list[Any]:
-    """Within a list, a merge patch would store null, which the schema does not allow."""
+    """Writes a list without null fields. In a list, a merge patch would store null, which the schema does not allow."""
     return [status_fields.without_nulls(one) if isinstance(one, dict) else one for one in map(write, entries)]
 
 
@@ -211,7 +213,7 @@ _SINGLE_VALUES: Mapping[Any, tuple[Callable[[Any], Any], Callable[[Any], Any]]] 
         configuration.write_history,
     ),
 }
-"""How each is read, and how it is written."""
+"""For each type that is stored as one value: the function that reads it, and the function that writes it."""
 
 
 def _register(kind: Any, read_value: Callable[[Any], Any], write_value: Callable[[Any], Any]) -> None:

@@ -77,7 +77,7 @@ class KubernetesRevisionClient:
 
 
 def as_document(record: NewRevision) -> dict[str, Any]:
-    """The object to create."""
+    """Builds the ``CanaryRevision`` object to create."""
     canary_ref = status_fields.write_canary_ref(record.canary_kind, record.canary.name)
     has_lasting_name = record.canary_kind.kind in CONTROLLER_KINDS
     labels = {CANARY_LABEL: build_canary_label(record.canary.name)} if has_lasting_name else {}
@@ -101,7 +101,7 @@ def as_document(record: NewRevision) -> dict[str, Any]:
 
 
 def build_canary_label(name: str) -> str:
-    """The value of a label has at most 63 characters, and ends with a letter or a digit."""
+    """Shortens a canary's name to the value of a label: at most 63 characters, which end with a letter or a digit."""
     return name[:63].rstrip("-.")
 
 
@@ -120,13 +120,14 @@ def as_status(changed: Changes) -> dict[str, Any]:
 
 @object_parser("CanaryRevision")
 def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
-    """Parses an object. Unknown and unreadable values are left out."""
+    """Parses a ``CanaryRevision`` object. Unknown and unreadable values are left out."""
     document = records.upgrade_revision(document)
     metadata = document["metadata"]
     spec = read_mapping(document, "spec")
     status = read_mapping(document, "status")
     namespace = metadata.get("namespace", "")
     canary_name = read_text(read_mapping(spec, "canaryRef"), "name")
+
     record = CanaryRevision(
         namespace=namespace,
         name=metadata["name"],
@@ -146,7 +147,7 @@ def read_revision(document: Mapping[str, Any]) -> CanaryRevision:
 
 
 def read_without_course(document: Mapping[str, Any]) -> CanaryRevision:
-    """Like ``read_revision``, but skips most of what a summary lacks. The result is only for ``summarize``."""
+    """Parses an object like ``read_revision``, but skips most of what a summary lacks. It is only for ``summarize``."""
     status = {name: value for name, value in read_mapping(document, "status").items() if name not in _COURSE}
     entries = read_list(status, "timeline")
     status["timeline"] = [

@@ -16,15 +16,19 @@ from daemon.model.resources import CANARY_REVISIONS, CONTROLLER_KINDS
 from daemon.util.parsing.lenient import at
 
 NO_CANARY = CanaryRef("", "")
-"""For a command that needs only the records without which the discovery could miss a service without a controller."""
+"""Stands for no canary, in a command that needs only the records without which the discovery could miss a service
+without a controller."""
 _MAX_SELECTED = 60
-"""Names in one label selector. More could exceed the 4 KB that some proxies allow for a URL."""
+"""The most names in one label selector. More could exceed the 4 KB that some proxies allow for a URL."""
 
 
 async def stream(
     lister: listing.Lister, names: Collection[str] | None, receive: Callable[[ReceivedObject], None]
 ) -> listing.Listing:
-    """With ``names``, ``receive`` needs no record of another controller's canary. The result has no objects."""
+    """Lists the records, and passes each to ``receive``. The result has no objects.
+
+    With ``names``, the records of a controller's canary with another name can be left out.
+    """
     if names is None or len(names) > _MAX_SELECTED:
         return await lister.list_kind([CANARY_REVISIONS], receive)
 

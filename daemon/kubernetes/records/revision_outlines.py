@@ -20,9 +20,9 @@ from daemon.model.revision import (
 from daemon.util.parsing import json_reader
 
 _MAX_BYTES = 2 * json_reader.MAX_VALUES
-"""A value has at least two bytes, so such a record does not have too many."""
+"""The size limit of a record with an outline. A value has at least two bytes, so it cannot have too many values."""
 _MAX_RULE_DEPTH = json_reader.MAX_DEPTH - 2
-"""The definition limits the depth of all fields, except for the copies of rules."""
+"""The depth limit for the copies of rules. The definition limits the depth of all other fields."""
 
 _Time = Annotated[datetime.datetime, msgspec.Meta(tz=True)]
 _Empty = Annotated[tuple[msgspec.Raw, ...], msgspec.Meta(max_length=0)]
@@ -105,7 +105,7 @@ _decoder = msgspec.json.Decoder(_Record)
 
 
 def read_outline(raw: msgspec.Raw) -> Outline | None:
-    """None if the record must be read whole."""
+    """Reads the outline of a stored record. Returns None if the record must be read whole."""
     if len(raw) > _MAX_BYTES:
         return None
     try:
@@ -114,11 +114,13 @@ def read_outline(raw: msgspec.Raw) -> Outline | None:
             json_reader.loads(record.status.opt_in_rules, depth=_MAX_RULE_DEPTH)
     except ValueError, RecursionError:
         return None
+
     metadata = record.metadata
     spec = record.spec
     status = record.status
     if status.phase not in ENDED_PHASES or spec.template_hash.startswith(CONFIGURATION_PREFIX):
         return None
+
     gates = [check.gate for check in status.checks]
     return Outline(
         name=metadata.name,

@@ -39,19 +39,19 @@ DECIDED_AT = "pullback.dev/decided-at"
 ANALYSIS = "pullback.dev/analysis"
 
 RELEASED_BY = "pullback.dev/released-by"
-"""Set by a person to release the rollback. Pullback then restores the replaced fields of routes."""
+"""The annotation by which a person ends the rollback. Pullback then restores the replaced fields of routes."""
 RELEASED_REASON = "pullback.dev/released-reason"
 JUDGED_VERSION = "pullback.dev/judged-version"
 """Stands in for ``status.judgedVersion`` in an older record, because a person may not write the status."""
 
 _MAX_LABEL_LENGTH = 2048
-"""Characters of a label, annotation or URL of an alert."""
+"""The most characters that a record keeps of a label, annotation or URL of an alert."""
 _MAX_LABELS_BYTES = 64 * 1024
-"""Bytes of all labels, and of all annotations. The API server would reject an object that is too large."""
+"""The size limit for all labels of an alert, and for all annotations. The API server rejects too large an object."""
 _MAX_MISSING_EVIDENCE = 64
 _STATUS = frozenset(field.name for field in dataclasses.fields(StatusPatch)) - {"timeline"}
 _MAX_CREATION_DELAY = datetime.timedelta(hours=1)
-"""From the receipt of an alert to the creation of the object, if the API server does not respond."""
+"""The longest time from the receipt of an alert to the creation of the object, if the API server does not respond."""
 
 
 class KubernetesRollbackClient:
@@ -100,7 +100,7 @@ class KubernetesRollbackClient:
 
 
 def as_document(record: NewRollback) -> dict[str, Any]:
-    """The object to create.
+    """Builds the ``Rollback`` object to create.
 
     It does not contain the original values of routes. They are written to ``status`` immediately afterwards: a release
     restores them, and only Pullback may write there.
@@ -121,6 +121,7 @@ def as_document(record: NewRollback) -> dict[str, Any]:
         spec["failure"] = {"kind": record.failure.kind.value, "check": record.failure.check}
     if record.alert is not None:
         spec["alert"] = _write_alert(record.alert)
+
     return {
         "apiVersion": ROLLBACKS.api_version,
         "kind": ROLLBACKS.kind,
@@ -200,12 +201,14 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
     namespace = metadata.get("namespace", "")
     created_at = status_fields.read_creation_time(metadata)
     canary_ref = read_mapping(spec, "canaryRef")
+
     defaults = {
         "phase": RollbackPhase.PENDING,
         "judgedVersion": annotations.get(JUDGED_VERSION),
         "analysisId": annotations.get(ANALYSIS),
     }
     stored_status = defaults | {name: value for name, value in status.items() if value}
+
     return Rollback(
         namespace=namespace,
         name=metadata["name"],
@@ -237,7 +240,7 @@ def _read_failure(section: Mapping[str, Any]) -> ControllerFailure | None:
 
 
 def _read_cleanup(section: Any, namespace: str) -> Cleanup | None:
-    """An autoscaler without a namespace is in that of the record."""
+    """Reads ``status.cleanup``. An autoscaler without a namespace is in the namespace of the record."""
     cleanup = record_codec.read(Cleanup, section)
     if cleanup is None:
         return None

@@ -9,11 +9,11 @@ from daemon.util.parsing import formats
 from daemon.util.parsing.fields import read_text
 
 MAX_TEXT_LENGTH = 1024
-"""Characters of a text that people read. The schemas have the same limit."""
+"""The most characters of a stored text that people read. The schemas have the same limit."""
 
 
 def read_creation_time(metadata: Mapping[str, Any]) -> datetime.datetime:
-    """Raises ValueError if it is missing. The API server always sets it."""
+    """Reads ``creationTimestamp``. Raises ValueError if it is missing, although the API server always sets it."""
     time = formats.parse_time(metadata.get("creationTimestamp"))
     if time is None:
         raise ValueError("metadata.creationTimestamp: expected a time")
@@ -26,7 +26,7 @@ def without_nulls(fields: dict[str, Any]) -> dict[str, Any]:
 
 
 def write_canary_ref(kind: ObjectKind, name: str) -> dict[str, str]:
-    """``spec.canaryRef``."""
+    """Builds the ``spec.canaryRef`` of a record."""
     return {"apiVersion": kind.api_version, "kind": kind.kind, "name": name}
 
 

@@ -21,7 +21,7 @@ _MAX_REPAIRS = 8
 
 
 def _name_field(name: str) -> str:
-    """``is_struck`` is stored as ``struck``."""
+    """The name under which a field is stored. For example, ``is_struck`` is stored as ``struck``."""
     return to_camel(name.removeprefix("is_").removeprefix("has_"))
 
 
@@ -55,7 +55,7 @@ def _copy_fields(verdict: CanaryVerdict, **changes: Any) -> dict[str, Any]:
 
 
 def write(verdict: CanaryVerdict) -> dict[str, Any]:
-    """Fields with their default are left out."""
+    """Converts a verdict to JSON. Fields with their default are left out."""
     stored = _Verdict(**_copy_fields(verdict, strikes=tuple(_Strike(*strike) for strike in verdict.strikes)))
     fields = StoredVerdict.model_construct(stored).model_dump(by_alias=True, exclude_defaults=True, warnings=False)
     # Definitions before schema version 7 accept only whole seconds.
@@ -78,7 +78,7 @@ def _to_json(value: Any) -> Any:
 
 
 def read(fields: Mapping[str, Any]) -> CanaryVerdict | None:
-    """An unreadable value gets its default, and an unreadable entry of a list is left out."""
+    """Reads a stored verdict. An unreadable value gets its default, and an unreadable entry of a list is left out."""
     if not fields:
         return None
     document: Any = dict(fields)
@@ -96,7 +96,7 @@ def read(fields: Mapping[str, Any]) -> CanaryVerdict | None:
 
 
 def _without(document: Any, path: tuple[int | str, ...]) -> Any:
-    """A copy that lacks the value at ``path``."""
+    """Returns a copy of ``document`` that lacks the value at ``path``."""
     if not path or not isinstance(document, dict | list):
         return {}
     key, *rest = path

@@ -26,7 +26,8 @@ _PLUGIN_VERSIONS = ("client.authentication.k8s.io/v1", "client.authentication.k8
 _CLUSTER_FIELDS = ("server", "tls-server-name", "insecure-skip-tls-verify", "certificate-authority-data", "proxy-url")
 
 _plugin_answers: dict[str, Mapping[str, Any]] = {}
-"""A command opens several connections, and a plugin can ask the person for a code each time that it runs."""
+"""The cached answer of each exec plugin. A command opens several connections, and a plugin can ask the person for a
+code each time that it runs."""
 
 
 def impersonation_headers(user: Mapping[str, Any]) -> list[tuple[str, str]]:
@@ -42,7 +43,7 @@ def impersonation_headers(user: Mapping[str, Any]) -> list[tuple[str, str]]:
 
 
 class TokenFile:
-    """Reads the file again each minute, because the kubelet replaces the token of a service account."""
+    """Reads a token from a file, again each minute, because the kubelet replaces the token of a service account."""
 
     def __init__(self, path: str, fallback: str) -> None:
         self._path = pathlib.Path(path)
@@ -82,7 +83,7 @@ class ExecPlugin:
             )
 
     async def read_token(self) -> str:
-        """Empty if the plugin provides only a certificate. Raises Unavailable."""
+        """Returns the plugin's token, which is empty if the plugin provides only a certificate. Raises Unavailable."""
         status = _plugin_answers.get(self._key)
         if status is None:
             if self._running is None or self._running.done():
@@ -111,11 +112,13 @@ class ExecPlugin:
         is_interactive = mode != "Never" and sys.stdin is not None and sys.stdin.isatty()
         if mode == "Always" and not is_interactive:
             raise errors.Unavailable(f"{self._name} has interactiveMode Always, and standard input is not a terminal")
+
         spec: dict[str, Any] = {"interactive": is_interactive}
         if plugin.get("provideClusterInfo"):
             spec["cluster"] = _describe_cluster(self._cluster)
         request = {"kind": "ExecCredential", "apiVersion": plugin["apiVersion"], "spec": spec}
         variables = {str(one.get("name")): str(one.get("value", "")) for one in plugin.get("env") or ()}
+
         try:
             process = await asyncio.create_subprocess_exec(
                 *map(str, (plugin.get("command"), *(plugin.get("args") or ()))),
@@ -125,6 +128,7 @@ class ExecPlugin:
             )
         except OSError as error:
             raise errors.Unavailable(f"{self._name}: {error.strerror}\n{plugin.get('installHint') or ''}") from error
+
         output, _ = await process.communicate()
         if process.returncode:
             raise errors.Unavailable(f"{self._name} failed with exit code {process.returncode}")

@@ -21,20 +21,21 @@ _FILE_FIELDS = ("certificate-authority", "client-certificate", "client-key", "to
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Context:
-    """``cluster`` and ``user`` are entries of a kubeconfig, with absolute paths."""
+    """The selected context. ``cluster`` and ``user`` are entries of a kubeconfig, with absolute paths."""
 
     cluster: Mapping[str, Any]
     user: Mapping[str, Any] = dataclasses.field(repr=False)
     namespace: str
     user_name: str = ""
     user_file: str = ""
-    """The kubeconfig that has the user."""
+    """The path of the kubeconfig that has the user."""
 
 
 def select(kubeconfig: pathlib.Path | None, context: str | None) -> Context:
-    """Reads the given file, else those in KUBECONFIG, else ~/.kube/config. The first file that has an entry counts.
+    """Selects a context from the given file, else from those in KUBECONFIG, else from ~/.kube/config.
 
-    The service account of a pod counts only if they select no cluster. Raises ConfigurationError.
+    The first file that has an entry counts. The service account of a pod counts only if the files select no cluster.
+    Raises ConfigurationError.
     """
     listed = [pathlib.Path(one) for one in os.environ.get("KUBECONFIG", "").split(os.pathsep) if one]
     paths = [kubeconfig.expanduser()] if kubeconfig else listed or [pathlib.Path("~/.kube/config")]
@@ -47,6 +48,7 @@ def select(kubeconfig: pathlib.Path | None, context: str | None) -> Context:
         context = context or field_text(document, "current-context")
         entries = dict(_read_entries(document, file)) | entries
         files = dict.fromkeys(entries, str(file.absolute())) | files
+
     source = ", ".join(map(str, paths))
     if context and ("context", context) not in entries:
         raise configuration_error(f"no context {context!r} in {source}")
@@ -54,6 +56,7 @@ def select(kubeconfig: pathlib.Path | None, context: str | None) -> Context:
     namespace = str(selected.get("namespace") or _read_pod_namespace() or "default")
     if not selected.get("cluster") and _is_in_pod():
         return _service_account(namespace)
+
     cluster = entries.get(("cluster", str(selected.get("cluster"))), {})
     if not cluster.get("server"):
         problem = f"no server for context {context!r}" if context else "no current context"

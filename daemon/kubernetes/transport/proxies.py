@@ -6,7 +6,10 @@ from collections.abc import Mapping
 
 
 def find_proxy(server: str, environment: Mapping[str, str]) -> str | None:
-    """Unlike in urllib, NO_PROXY can contain address ranges and ports, and this computer never needs a proxy."""
+    """Returns the URL of the proxy for ``server``, or None if it needs none.
+
+    Unlike in urllib, NO_PROXY can contain address ranges and ports, and this computer never needs a proxy.
+    """
 
     def read(name: str) -> str:
         return environment.get(name.upper()) or environment.get(name) or ""

@@ -18,7 +18,7 @@ from daemon.util.parsing import json_reader
 from daemon.util.parsing.lenient import field_text, mapping
 
 _FLATTENED_DEPTH = json_reader.MAX_DEPTH + 8
-"""Levels that are kept of a list or event that is too deep. An object in it still counts as too deep."""
+"""How many levels are kept of a list or event that is too deep. An object in it still counts as too deep."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -31,11 +31,11 @@ class ReceivedObject:
     namespace: str
     name: str
     version: str
-    """``metadata.resourceVersion``."""
+    """The object's ``metadata.resourceVersion``."""
     document: Mapping[str, Any] = frozendict()
     problem: str = ""
     size: int = 0
-    """See ``json_reader.Document.estimate_memory``."""
+    """The memory that the object needs, by ``json_reader.Document.estimate_memory``."""
 
     @property
     def key(self) -> tuple[str, str]:
@@ -55,7 +55,7 @@ class Page:
 
 
 type PageReader = Callable[[Page], AsyncIterator[ReceivedObject]]
-"""``Page.objects``, or a replacement that avoids work for some objects."""
+"""Decodes the objects of a page: ``Page.objects``, or a replacement that avoids work for some objects."""
 
 
 async def decode_objects(raw_objects: Iterable[msgspec.Raw]) -> AsyncIterator[ReceivedObject]:
@@ -70,20 +70,20 @@ async def decode_objects(raw_objects: Iterable[msgspec.Raw]) -> AsyncIterator[Re
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class WatchEvent:
-    """``type`` is ADDED, MODIFIED, DELETED, BOOKMARK or ERROR."""
+    """One event of a watch. ``type`` is ADDED, MODIFIED, DELETED, BOOKMARK or ERROR."""
 
     type: str
     object: ReceivedObject
 
 
 def decode_page(raw: bytes) -> Page:
-    """Raises MalformedJsonError if the document is not a list."""
+    """Decodes one page of a list. Raises MalformedJsonError if the document is not a list."""
     page = _decode_fields(raw, _List)
     return Page(tuple(page.items or ()), page.metadata.version, page.metadata.next)
 
 
 def decode_event(raw: bytes) -> WatchEvent:
-    """Raises MalformedJsonError if the document is not a watch event."""
+    """Decodes one event of a watch. Raises MalformedJsonError if the document is not a watch event."""
     event = _decode_fields(raw, _Event)
     return WatchEvent(event.type, _decode_object(event.object))
 
@@ -142,7 +142,7 @@ def _decode_object(raw: msgspec.Raw) -> ReceivedObject:
 # -- errors, and streams of unknown length
 
 _MAX_QUOTED_LENGTH = 300
-"""Characters of a response in an error message."""
+"""The most characters of a response that an error message quotes."""
 _DEFAULT_RETRY_SECONDS = 1.0
 _MAX_RETRY_SECONDS = 60.0
 
@@ -167,7 +167,7 @@ def map_errors(request: str) -> Iterator[None]:
 
 
 def read_watch_event(line: bytes, request: str) -> WatchEvent:
-    """Raises the error of an ERROR event, and MalformedJsonError if the line is not an event."""
+    """Decodes one line of a watch. Raises the error of an ERROR event, and MalformedJsonError for any other text."""
     event = decode_event(line)
     if event.type == "ERROR":
         code = event.object.document.get("code")
@@ -240,7 +240,8 @@ async def read_tail(content: aiohttp.StreamReader, max_bytes: int) -> tuple[byte
 
 
 async def read_lines(content: aiohttp.StreamReader, max_bytes: int) -> AsyncIterator[bytes | None]:
-    """All lines that are not empty. None replaces a line of more than ``max_bytes``, which is never in memory."""
+    """Yields all lines that are not empty. None replaces a line of more than ``max_bytes``, which is never in
+    memory."""
     parts: list[bytes] = []
     size = 0
     async for chunk in content.iter_any():
@@ -252,11 +253,13 @@ async def read_lines(content: aiohttp.StreamReader, max_bytes: int) -> AsyncIter
             size = 0
             if line is None or line.strip():
                 yield line
+
         size += len(rest)
         if size <= max_bytes:
             parts.append(rest)
         else:
             parts.clear()
+
     if size > max_bytes:
         yield None
     elif (last := b"".join(parts)).strip():

@@ -12,20 +12,20 @@ from collections.abc import Awaitable, Callable, Hashable
 from typing import Any
 
 MAX_SECONDS = 60.0
-"""The API server itself ends a request after this time. An admission webhook has 30 seconds at most."""
+"""The time after which the API server itself ends a request. An admission webhook has 30 seconds at most."""
 _MAX_OVERDUE = 64
-"""Each overdue write occupies a connection."""
+"""The most overdue writes that continue at once. Each occupies a connection."""
 _EXTENSION_SECONDS = 300.0
-"""For this time after a late answer, the limit stays extended."""
+"""How long the time limit stays extended after a late answer."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Write:
-    """Equal writes have the same effect."""
+    """Identifies a write request. Equal writes have the same effect."""
 
     resource: Hashable
     target: str
-    """Identifies the object."""
+    """Identifies the object that is written."""
     body: Any
 
 
@@ -36,10 +36,13 @@ class SlowWrites[Answer]:
         self._timeout = timeout
         self._overdue: dict[asyncio.Task[Answer], Write] = {}
         self._extensions: dict[Hashable, tuple[float, float]] = {}
-        """By resource: the duration of the last late answer, and when it arrived."""
+        """For each resource: the duration of the last late answer, and when it arrived."""
 
     async def send(self, write: Write, request: Callable[[], Awaitable[Answer]]) -> Answer:
-        """Raises TimeoutError at the limit. ``request`` returns every answer of the server, also a refusal."""
+        """Sends a write, and returns the first answer to it or to an equal overdue write.
+
+        Raises TimeoutError at the limit. ``request`` returns every answer of the server, also a refusal.
+        """
         loop = asyncio.get_running_loop()
         started_at = loop.time()
         task = loop.create_task(self._request(write, request), name=f"write {write.target}")
@@ -81,7 +84,8 @@ class SlowWrites[Answer]:
         return self._timeout + seconds if is_recent else self._timeout
 
     def _handle_end(self, write: Write, task: asyncio.Task[Answer]) -> None:
-        """An answer ends the overdue writes to the same object, so that none of them undoes a later write."""
+        """Forgets a finished request. An answer ends the overdue writes to the same object, so that none of them undoes
+        a later write."""
         self._overdue.pop(task, None)
         if _is_answered(task):
             for other, overdue in self._overdue.items():

@@ -7,7 +7,7 @@ import aiohttp_socks
 
 
 class SocksConnector(aiohttp_socks.ProxyConnector):
-    """Raises the errors of aiohttp, which the callers expect."""
+    """Connects through a SOCKS proxy, and converts its errors to those of aiohttp, which the callers expect."""
 
     @override
     async def connect(self, *arguments: Any, **options: Any) -> aiohttp.connector.Connection:

@@ -12,18 +12,19 @@ from collections.abc import AsyncIterator
 from daemon.util.concurrency.ranks import Rank
 
 _MAX_IN_PROGRESS = {Rank.TRAFFIC: 40, Rank.INTENT: 24, Rank.PROGRESS: 8}
-"""A write is sent if fewer writes are in progress. The differences keep places free for the lower ranks."""
+"""For each rank: a write is sent if fewer writes than this are in progress. The differences keep places free for the
+more urgent ranks."""
 _HOLD_SECONDS = 0.25
-"""After this time, a write without an answer gives up its place, so that writes that hang block no others."""
+"""The time after which a write without an answer gives up its place, so that writes that hang block no others."""
 _HOLD_STEPS = 10
-"""That time is measured with this many timers in a row, so it also lasts this many iterations of the event loop. With
-one timer, a busy daemon would take its unread answers for writes that hang, and open further connections."""
+"""The number of timers in a row that measure ``_HOLD_SECONDS``, so that it also lasts this many iterations of the event
+loop. With one timer, a busy daemon would take its unread answers for writes that hang, and open further connections."""
 _YIELD_SECONDS = 1.0
-"""For at most this time, other writes wait until no write of the rank TRAFFIC is left."""
+"""The longest time that other writes wait until no write of the rank TRAFFIC is left."""
 
 
 class WriteQueue:
-    """Within one rank, the namespaces take turns."""
+    """Lets writes start in the order of their ranks. Within one rank, the namespaces take turns."""
 
     def __init__(self) -> None:
         self._in_progress: dict[asyncio.Future[None], Rank] = {}
@@ -53,7 +54,10 @@ class WriteQueue:
 
     @contextlib.asynccontextmanager
     async def background_turn(self, connections: asyncio.Semaphore, max_wait: float) -> AsyncIterator[None]:
-        """For a read or write after all ranks. It waits at most ``max_wait`` seconds, so that alerts do not stop it."""
+        """Gives a read or write its turn after all ranks.
+
+        It waits for them at most ``max_wait`` seconds, so that alerts do not stop it.
+        """
         async with connections:
             if self._unanswered:
                 with contextlib.suppress(TimeoutError):
@@ -86,7 +90,10 @@ class WriteQueue:
                     place.set_result(None)
 
     def _must_yield(self) -> bool:
-        """Each write of the rank TRAFFIC ends or gives up its place soon, and this is asked again then."""
+        """Whether other writes must wait for those of the rank TRAFFIC.
+
+        Each write of that rank ends or gives up its place soon, and this is asked again then.
+        """
         if Rank.TRAFFIC not in self._in_progress.values():
             self._traffic_since = None
             return False

@@ -18,15 +18,16 @@ from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import at, field_text, mapping, sequence, string_map
 
 REVISION_NUMBER = "deployment.kubernetes.io/revision"
-"""Written by the Deployment controller. ``kubectl rollout undo --to-revision`` takes this number."""
+"""The annotation in which the Deployment controller numbers revisions, as for ``kubectl rollout undo
+--to-revision``."""
 REVERTED = "pullback.dev/reverted"
-"""JSON of ``Revert``, written together with the pod template."""
+"""The annotation that holds a ``Revert`` as JSON. It is written together with the pod template."""
 
 _MAX_TEXT_LENGTH = 253
 _MAX_MESSAGE_LENGTH = 4096
 _ROLE_NAMES = re.compile(r"-?(canary|stable|primary)")
 _FLAGGER_ID = "flagger-id"
-"""Flagger gives the stable pod template a new value with each promotion."""
+"""An annotation of the stable pod template, to which Flagger gives a new value with each promotion."""
 
 
 class _Pods(NamedTuple):
@@ -42,7 +43,8 @@ class _Pods(NamedTuple):
 
     @property
     def earlier(self) -> int:
-        """All pods count until the controller has observed the template."""
+        """The number of pods with an earlier template. All pods count until the controller has observed the current
+        one."""
         total = max(self.total, self.ready)
         return max(0, total - self.updated) if self.is_observed else total
 
@@ -63,6 +65,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     status = document.get("status") or {}
     template = spec.get("template") or {}
     pod_spec = template.get("spec") or {}
+
     images = _read_images(pod_spec, "containers")
     pods = _count_pods(metadata, spec, status)
     hash_ = template_hash(template)
@@ -72,6 +75,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
     rolled_out_at = _rolled_out_at(metadata, status)
     changes = template_changed_at(metadata), rolled_out_at
     updates = (formats.parse_time(at(one, "lastUpdateTime")) for one in sequence(status.get("conditions")))
+
     return Workload(
         namespace=metadata.get("namespace", ""),
         name=metadata["name"],
@@ -107,7 +111,7 @@ def read_deployment(document: Mapping[str, Any]) -> Workload:
 
 
 def read_max_unavailable(document: Mapping[str, Any]) -> int:
-    """Of a Deployment or a Rollout, in pods. Kubernetes rounds a percentage down."""
+    """Reads ``maxUnavailable`` of a Deployment or a Rollout, in pods. Kubernetes rounds a percentage down."""
     spec = mapping(document.get("spec"))
     strategy = mapping(spec.get("strategy"))
     limit = "100%" if strategy.get("type") == "Recreate" else "25%"
@@ -128,7 +132,10 @@ def _read_creation_failure(status: Mapping[str, Any]) -> str:
 
 
 def _hash_content(template: Mapping[str, Any], images: tuple[str, ...]) -> str:
-    """Without labels and the names of roles. Annotations count, because charts put checksums of ConfigMaps there."""
+    """Hashes the spec and the annotations of a pod template, without labels and the names of roles.
+
+    Annotations count, because charts put checksums of ConfigMaps there.
+    """
     annotations = {**mapping(mapping(template.get("metadata")).get("annotations")), RESTARTED_AT: "", _FLAGGER_ID: ""}
     spec = mapping(template.get("spec"))
     # In the name of an image, such as app:stable, that word is a real difference.
@@ -177,12 +184,15 @@ def _count_pods(metadata: Mapping[str, Any], spec: Mapping[str, Any], status: Ma
 
 
 def _read_count(fields: Mapping[str, Any], name: str) -> int:
-    """Kubernetes leaves a number out if it is 0."""
+    """Reads a number of an object. A missing one is 0, because Kubernetes leaves a number out if it is 0."""
     return int(fields.get(name) or 0)
 
 
 def _is_undone(revert: Revert, current_hash: str, revision: str | None) -> bool:
-    """An apply leaves the defaults that a revert has written into a Rollout. They do not change its revision."""
+    """Whether the workload again has the pod template that the revert has replaced.
+
+    An apply leaves the defaults that a revert has written into a Rollout. They do not change its revision.
+    """
     is_replaced = current_hash == revert.replaced_template_hash or revision == revert.revision
     # Without a replaced template, the revert has only given the same version new pods.
     return is_replaced and bool(revert.replaced_template_hash) and current_hash != revert.template_hash
@@ -205,7 +215,7 @@ def write_revert(revert: Revert) -> str:
 
 
 def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
-    """None without a valid annotation. It can be about an earlier template."""
+    """Parses the annotation ``REVERTED``, which can be about an earlier template. None if it is missing or invalid."""
     value = annotations.get(REVERTED)
     if not value:
         return None
@@ -216,6 +226,7 @@ def _read_revert(annotations: Mapping[str, str]) -> Revert | None:
     at = formats.parse_time(fields.get("at"))
     if at is None:
         return None
+
     written_hash, replaced_hash, revision, by = (
         field_text(fields, name)[:_MAX_TEXT_LENGTH]
         for name in ("templateHash", "replacedTemplateHash", "revision", "by")
@@ -245,7 +256,7 @@ def _read_always_pulled(pod_spec: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 async def scale(client: KubernetesClient, canary: CanaryRef, workload: Workload, replicas: int) -> None:
-    """Raises Conflict if the Deployment has changed since it was read."""
+    """Sets the replicas of a Deployment. Raises Conflict if it has changed since it was read."""
     body = {"metadata": {"resourceVersion": workload.resource_version}, "spec": {"replicas": replicas}}
     await client.merge(
         actor=Actor(canary.namespace),

@@ -25,8 +25,8 @@ from daemon.util.parsing.json_types import Json
 from daemon.util.parsing.lenient import at, mapping, sequence, text
 
 _OWN_FIELDS = ("f:pullback.dev/", ".service.pullback.dev/", RESTARTED_AT, LAST_APPLIED, f"/{SESSIONS}")
-"""Parts of the names that must outlast the next apply. Without the annotation of a restart, another release would
-start. Without that of ingress-nginx, sessions would return to a canary that is rolled back."""
+"""Parts of the names of the fields that must outlast the next apply. Without the annotation of a restart, another
+release would start. Without the annotation of ingress-nginx, sessions would return to a canary that is rolled back."""
 
 
 # -- server-side apply, as by Flux and Helm 4
@@ -42,7 +42,10 @@ def find_appliers(document: Json, *path: str) -> list[str]:
 async def to_appliers(
     client: KubernetesClient, actor: Actor, resource: Resource, written: Json, appliers: Sequence[str]
 ) -> None:
-    """``written`` is the answer to the write. That write is complete, so an error here must not repeat it."""
+    """Gives the written fields to the only one of ``appliers``. With none or several, Pullback just gives them up.
+
+    ``written`` is the answer to the write. That write is complete, so an error here must not repeat it.
+    """
     namespace = written["metadata"]["namespace"]
     name = written["metadata"]["name"]
 
@@ -59,7 +62,7 @@ async def to_appliers(
 
 
 async def release_route(client: KubernetesClient, resource: Resource, ref: RouteRef, before: Route | None) -> Json:
-    """Returns the route object, of which Pullback then owns no field. Raises Conflict if it changes too often.
+    """Gives up Pullback's fields of a route object, and returns the object. Raises Conflict if it changes too often.
 
     ``before`` is the object before Pullback's writes. Without it, no tool gets a field, because an apply deletes each
     field of its tool that it does not name.
@@ -111,7 +114,7 @@ def _select_returning(fields: Json, *, owned: Json, values: object) -> Json:
 def _plan_transfer(
     document: Json, manager: str, select: Callable[[Json], Json] = dict, *, mark: Json
 ) -> list[PatchOperation]:
-    """``select`` chooses which of Pullback's fields the manager gets."""
+    """Plans the patch that gives Pullback's fields to ``manager``. ``select`` chooses which of them it gets."""
     entries = list_entries(document)
     return _plan_entries(entries, _transfer(entries, manager, select, mark))
 
@@ -124,7 +127,8 @@ def _plan_entries(present: Sequence[Json], wanted: Sequence[Json]) -> list[Patch
 
 
 def _transfer(entries: Sequence[Json], manager: str, select: Callable[[Json], Json], mark: Json) -> list[Json]:
-    """The manager also gets the fields ``mark`` if it inherits any."""
+    """Returns the ``entries`` with Pullback's fields moved to ``manager``. If it inherits any, it also gets
+    ``mark``."""
     own = [entry for entry in entries if entry.get("manager") == FIELD_MANAGER]
     restored = [entry for entry in own if not entry.get("subresource")]
     if not restored:

@@ -18,7 +18,7 @@ from daemon.util.parsing.lenient import mapping, sequence, string_map
 
 
 async def read_service_selectors(client: KubernetesClient, namespace: str) -> dict[Service, dict[str, str]] | None:
-    """None without the permission to list Services."""
+    """Reads the selector of each Service in a namespace. Returns None without the permission to list Services."""
     try:
         services, _ = await client.list(SERVICES, namespace)
     except errors.Rejected:
@@ -49,7 +49,7 @@ def read_labels(template: Json) -> dict[str, str]:
 
 
 def keep_selected(labels: Mapping[str, str], current: Json, selected: Collection[str]) -> dict[str, str]:
-    """``labels``, in which the selected ones are as in the ``current`` template, also if it does not have them."""
+    """Returns ``labels`` with the ``selected`` ones as in the ``current`` template. One that it lacks is left out."""
     kept = {name: value for name, value in read_labels(current).items() if name in selected}
     return {name: value for name, value in labels.items() if name not in selected} | kept
 

@@ -20,7 +20,8 @@ _CONTROLLER_LABELS = frozenset({"pod-template-hash", POD_HASH})
 """Labels that a controller adds to the pod template of a ReplicaSet."""
 
 _EPHEMERAL_METADATA = "rollout.argoproj.io/ephemeral-metadata"
-"""JSON of the labels and annotations that Argo Rollouts has added for the role of the pods, such as stable."""
+"""The annotation with the labels and annotations that Argo Rollouts has added for the pods' role, such as stable, as
+JSON."""
 
 
 async def list_templates(client: KubernetesClient, namespace: str, owner_uid: str) -> tuple[PodTemplate, ...]:
@@ -41,6 +42,7 @@ async def list_templates(client: KubernetesClient, namespace: str, owner_uid: st
 def _read_template(replica_set: Mapping[str, Any]) -> PodTemplate:
     metadata = replica_set["metadata"]
     template = copy.deepcopy(replica_set["spec"]["template"])
+
     labels = template.get("metadata", {}).get("labels") or {}
     revision = labels.get(POD_HASH, "")
     for label in _CONTROLLER_LABELS & labels.keys():
@@ -49,6 +51,7 @@ def _read_template(replica_set: Mapping[str, Any]) -> PodTemplate:
     if revision:
         _remove_role_metadata(template, text(annotations.get(_EPHEMERAL_METADATA)))
         _remove_anti_affinity(template["spec"])
+
     number = next((annotations[name] for name in _REVISION_ANNOTATIONS if annotations.get(name)), "0")
     workload: Workload = deployments.read_deployment({"metadata": metadata, "spec": {"template": template}})
     return PodTemplate(

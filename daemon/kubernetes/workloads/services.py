@@ -39,6 +39,9 @@ def read_service(document: Mapping[str, Any]) -> ServiceSpec:
 
 
 def _is_grpc(port: Mapping[str, Any]) -> bool:
-    """Kubernetes has no ``appProtocol`` for gRPC. Gateways need ``kubernetes.io/h2c``, so only a name can tell."""
+    """Whether a port of a Service serves gRPC.
+
+    Kubernetes has no ``appProtocol`` for gRPC. Gateways need ``kubernetes.io/h2c``, so only a name can tell.
+    """
     protocol, *names = (text(port.get(field)).lower() for field in ("appProtocol", "name", "targetPort"))
     return protocol != "http" and any(word.startswith("grpc") for word in (protocol, *names))

@@ -21,14 +21,17 @@ class _List:
 
 
 class SharedLists:
-    """A caller only gets the answer to a request that was sent after its call, so no answer is outdated."""
+    """Shares list requests among concurrent callers.
+
+    A caller only gets the answer to a request that was sent after its call, so no answer is outdated.
+    """
 
     def __init__(self, client: KubernetesClient) -> None:
         self._client = client
         self._lists: WeakValueDictionary[tuple[Resource, str], _List] = WeakValueDictionary()
 
     async def read(self, resource: Resource, namespace: str) -> Sequence[Mapping[str, Any]]:
-        """Empty if the kind is not installed."""
+        """Lists the objects of a kind in a namespace. Empty if the kind is not installed."""
         shared = self._lists.setdefault((resource, namespace), _List())
         needed = shared.started + 1
         async with shared.lock:

@@ -40,10 +40,10 @@ def find_version_labels(canary: Canary) -> frozenset[str]:
 
 
 async def free_version_labels(client: KubernetesClient, canary: Canary, cluster_domain: str) -> Canary:
-    """Changes the subsets. Returns the canary without the labels that no longer select the stable pods.
+    """Changes the subsets so that they select the stable pods without their version labels.
 
-    The labels stay if another object depends on them, or if the subsets cannot be changed for good. Raises
-    PullbackError before the first write if a permission is missing.
+    Returns the canary without the labels that were freed. The labels stay if another object depends on them, or if the
+    subsets cannot be changed for good. Raises PullbackError before the first write if a permission is missing.
     """
     if canary.has_controller or not canary.stable_workload or not find_version_labels(canary):
         return canary
@@ -58,6 +58,7 @@ async def _change_subsets(client: KubernetesClient, canary: Canary, cluster_doma
     documents = {one["metadata"]["name"]: one for one in listed}
     if canary.stable_workload not in documents:
         return frozenset()
+
     without_subsets = dataclasses.replace(canary, subset_label_names=frozenset())
     fixed = await pod_selectors.read_selected_labels(client, without_subsets, documents[canary.stable_workload])
     names = find_version_labels(canary) - fixed
@@ -65,6 +66,7 @@ async def _change_subsets(client: KubernetesClient, canary: Canary, cluster_doma
     stable = pods.pop(canary.stable_workload)
     if not names or any(stable.selector.items() <= one.labels.items() for one in pods.values()):
         return frozenset()
+
     selectors = await pod_selectors.read_service_selectors(client, namespace) or {}
     services = {key for key, one in selectors.items() if one and one.items() <= stable.labels.items()}
     services |= canary.services | {backend.key for backend in canary.backends.stable}
@@ -81,12 +83,14 @@ async def _change_subsets(client: KubernetesClient, canary: Canary, cluster_doma
         )
         for one in rules
     ]
+
     for rule, operations in patches:
         owner = await find_field_owner(client, rule, "/spec/subsets") if operations else None
         if owner is not None and owner.may_undo:
             return frozenset()
     for name in (rule["metadata"]["name"] for rule, operations in patches if operations):
         await access_review.require(client, verb="patch", resource=resource, namespace=namespace, name=name)
+
     for rule, operations in patches:
         if operations:
             ref = CanaryRef(namespace, rule["metadata"]["name"])
@@ -119,7 +123,10 @@ async def _list_rules(
 def _plan_patch(
     rule: Json, names: frozenset[str], stable: _Pods, canary: _Pods | None, canary_subsets: Collection[str]
 ) -> Iterator[PatchOperation]:
-    """The canary's subset gets a selector too, because the stable pods can get its version label."""
+    """Plans the patch by which the stable subset selects by the Deployment's selector instead of the labels ``names``.
+
+    The canary's subset gets a selector too, because the stable pods can get its version label.
+    """
     for index, subset in enumerate(sequence(rule["spec"].get("subsets"))):
         labels = wanted = string_map(mapping(subset).get("labels"))
         if names.isdisjoint(labels):

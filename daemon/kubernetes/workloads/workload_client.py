@@ -40,7 +40,10 @@ class KubernetesWorkloadClient:
         )
 
     async def list_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
-        """Includes those whose pause was interrupted before Pullback gave up the ownership of its fields."""
+        """Lists the workload's autoscalers that are not paused.
+
+        It includes those whose pause was interrupted before Pullback gave up the ownership of its fields.
+        """
         return tuple(
             _to_autoscaler(kind, document)
             for kind, document in await self._list_documents(workload)
@@ -84,7 +87,7 @@ def is_autoscaler_of(document: Mapping[str, Any], workload: Workload) -> bool:
 
 
 def _is_paused(document: Mapping[str, Any], pause: Loan) -> bool:
-    """KEDA also pauses at another number of replicas, or at the present one."""
+    """Whether an autoscaler is paused. KEDA also pauses at another number of replicas than 0, or at the present one."""
     present = at(document, *pause.path)
     if pause is loans.SCALE_UP:
         return bool(present == pause.value)
