@@ -19,12 +19,13 @@ Headers = dict[
 ]
 """HTTP headers in the configuration."""
 Username = Annotated[str, pydantic.Field(pattern=r"^[^:]*$", coerce_numbers_to_str=True)]
-"""For basic authentication, in which a colon ends the name."""
+"""A user name in the configuration. It has no colon, because a colon ends the name in basic authentication."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Access:
-    """The files are read for each request, because secrets can be rotated."""
+    """How Pullback authenticates with one monitoring system, and which certificate authority it trusts there. The files
+    are read for each request, because secrets can be rotated."""
 
     bearer_token_file: pathlib.Path | None = None
     username: str = ""
@@ -32,10 +33,10 @@ class Access:
     ca_file: pathlib.Path | None = None
     headers: Mapping[str, str] = frozendict()
     cluster_labels: Mapping[str, str] = frozendict()
-    """They select the series of this cluster in a store for several."""
+    """The labels that select the series of this cluster, in a store that holds those of several clusters."""
 
     def read_headers(self, service: str) -> dict[str, str]:
-        """Raises Unavailable."""
+        """Returns the headers of a request, with the credentials. Raises Unavailable if their file is unusable."""
         path = self.bearer_token_file or self.password_file
         if path is None:
             return dict(self.headers)
@@ -51,7 +52,7 @@ class Access:
         return {**self.headers, "Authorization": value}
 
     def read_tls(self, service: str) -> ssl.SSLContext | bool:
-        """The argument ``ssl`` of aiohttp. Raises Unavailable."""
+        """Returns the argument ``ssl`` for aiohttp. Raises Unavailable if ``ca_file`` cannot be loaded."""
         try:
             return True if self.ca_file is None else _load_authority(self.ca_file, self.ca_file.stat().st_mtime_ns)
         except OSError as error:
@@ -63,5 +64,6 @@ ANONYMOUS = Access()
 
 @functools.lru_cache(maxsize=16)
 def _load_authority(path: pathlib.Path, _modified_at: int) -> ssl.SSLContext:
-    """aiohttp reuses a connection only with the same context."""
+    """Returns the TLS context that trusts this file. It is cached until the file changes, because aiohttp reuses a
+    connection only with the same context."""
     return trust.create_context(path)

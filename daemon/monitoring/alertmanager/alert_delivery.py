@@ -22,22 +22,23 @@ _WATCHDOG_SUFFIX = "-watchdog"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class PollSelection:
-    """``alert_polling.receiver`` and ``alert_polling.match``."""
+    """Selects the polled alerts for this Pullback, by ``alert_polling.receiver`` and ``alert_polling.match``."""
 
     receiver: Pattern | None = None
     match: tuple[Matcher, ...] = ()
     external_labels: tuple[tuple[str, str], ...] = ()
-    """An alert can have its own value for one of these. It is selected, so that the policy reports it."""
+    """The external labels of this cluster. An alert can have its own value for one of them. Such an alert is still
+    selected, so that the policy reports it."""
 
     @property
     def required_labels(self) -> dict[str, str]:
-        """Labels without which ``match`` selects no test alert."""
+        """The labels that a test alert must have, so that ``match`` selects it."""
         return {one.label: one.value for one in self.match if one.operator == "=" and one.label != "alertname"}
 
     def build_filter(
         self, config: Mapping[str, Any], senders: Collection[str], now: datetime.datetime
     ) -> Callable[[Alert], bool]:
-        """Selects the alerts whose webhook Alertmanager would send now.
+        """Returns a filter for the alerts whose webhook Alertmanager would send now.
 
         ``config`` is empty if Alertmanager does not show it. ``senders`` are the receivers from which this replica has
         had a webhook.
@@ -55,7 +56,7 @@ class PollSelection:
         return is_selected
 
     def build_receiver_filter(self, config: Mapping[str, Any], senders: Collection[str]) -> Callable[[str], bool]:
-        """Selects the names of the receivers that lead to this Pullback."""
+        """Returns a filter for the names of the receivers that lead to this Pullback."""
         if self.receiver is not None:
             return self.receiver.matches
         own = find_own_receivers(config) | {name.removesuffix(_WATCHDOG_SUFFIX) for name in senders}
@@ -63,7 +64,8 @@ class PollSelection:
         return lambda name: name in own or (not config and name.rpartition("/")[2] == _DEFAULT_RECEIVER)
 
     def lacks_route(self, alert: Alert) -> bool:
-        """For a command, which knows no routes: whether only ``match`` can bring the alert to Pullback."""
+        """Whether only ``match`` can bring the alert to Pullback. This is for commands, which do not know the
+        routes."""
         return bool(self.match) and not any(map(self._can_be_own, alert.receivers))
 
     def is_left_out_by_name(self, alert: Alert) -> bool:
@@ -80,7 +82,7 @@ class PollSelection:
         return tuple(matcher for matcher in self.match if not self._accepts(matcher, alert))
 
     def describe_remedy(self, alert: Alert) -> str:
-        """How an alert that is left out by its name can reach Pullback."""
+        """Says how an alert can reach Pullback if only its name keeps it out."""
         renamed = {**alert.labels, "alertname": CANARY_ALERT_PREFIX + alert.name}
         if self.match and all(matcher.matches(renamed) for matcher in self.match):
             return f'begin its name with "{CANARY_ALERT_PREFIX}", or add the name to alert_polling.match'
@@ -96,7 +98,8 @@ class PollSelection:
 
 
 def is_given(canary: Canary, *, settings_act: bool) -> bool:
-    """Whether a team has given its releases to Pullback. ``settings_act``: its ``detection.mode`` is ``act``."""
+    """Whether a team has given the releases of this canary to Pullback. ``settings_act`` says whether the canary's
+    ``detection.mode`` is ``act``."""
     asks_pullback = bool(canary.webhook_types or canary.hold_webhook_types) or canary.stage_driven
     # Only its annotation makes a Deployment a canary by replicas, and `protect` has nothing to add to it.
     return settings_act or asks_pullback or canary.is_by_replicas or protection.is_expected(canary)
@@ -110,7 +113,8 @@ def describe_not_given(canary: Canary) -> str:
 
 
 def find_own_receivers(config: Mapping[str, Any]) -> set[str]:
-    """The receivers of Pullback. Empty if they can belong to the Pullbacks of several clusters."""
+    """The names of the receivers that call this Pullback. Empty if they can belong to the Pullbacks of several
+    clusters."""
     found = alert_routing.find_pullback_receivers(config)
     urls = {name: url for name, url in found.items() if not name.endswith(_WATCHDOG_SUFFIX)}
     targets = {name if url == alert_routing.HIDDEN_URL else url for name, url in urls.items()}
@@ -118,7 +122,8 @@ def find_own_receivers(config: Mapping[str, Any]) -> set[str]:
 
 
 def choose_drill_labels(config: Mapping[str, Any], labels: Mapping[str, str]) -> Mapping[str, str]:
-    """Hides the severity of a drill from the routes if it then reaches Pullback in the same way, and fewer people.
+    """Returns the labels for a drill. They hide its severity from the routes if it then reaches Pullback in the same
+    way, and reaches fewer people.
 
     The Prometheus operator lets every alert continue to the team's routes, so no route of the chart can stop a drill.
     """

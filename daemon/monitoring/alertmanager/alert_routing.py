@@ -19,7 +19,7 @@ UNKNOWN = "\0"
 """Stands for a label value that is known only when the alert fires."""
 WEBHOOK_PATH = "/webhooks/alertmanager"
 HIDDEN_URL = "<secret>"
-"""The API of Alertmanager shows this in place of a URL."""
+"""The text that the API of Alertmanager shows in place of a URL."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -58,12 +58,12 @@ _DEFAULTS = RouteMatch(
 
 
 def read_url(webhook: Mapping[str, Any]) -> str:
-    """A URL in a file counts as hidden."""
+    """Returns the URL of a webhook, or ``HIDDEN_URL`` if it has none. A URL in a file therefore counts as hidden."""
     return str(webhook.get("url") or HIDDEN_URL)
 
 
 def calls_pullback(receiver: str, webhook: Mapping[str, Any]) -> bool:
-    """If the URL is hidden, the name of the receiver decides."""
+    """Whether a webhook of this receiver calls a Pullback. If its URL is hidden, the name of the receiver decides."""
     url = read_url(webhook)
     if url == HIDDEN_URL:
         return "pullback" in receiver.lower()
@@ -137,7 +137,7 @@ def _inherit(route: Mapping[str, Any], path: Path, parent: RouteMatch) -> RouteM
 
 
 def matches_route(route: Mapping[str, Any], labels: Mapping[str, str]) -> bool | None:
-    """None if the result depends on an unknown label value."""
+    """Whether the matchers of a route accept these labels. None if that depends on an unknown label value."""
     results = [_matches(one, labels) for one in _read_matchers(route)]
     if False in results:
         return False
@@ -157,7 +157,7 @@ def _matches(matcher: Matcher | None, labels: Mapping[str, str]) -> bool | None:
 
 
 def _read_matchers(route: Mapping[str, Any]) -> Iterator[Matcher | None]:
-    """From ``matchers``, ``match`` and ``match_re``. None for an invalid matcher."""
+    """Yields the matchers of a route from ``matchers``, ``match`` and ``match_re``, with None for an invalid one."""
     listed = route.get("matchers")
     if isinstance(listed, str):
         listed = [listed]

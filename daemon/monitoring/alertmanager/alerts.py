@@ -33,10 +33,10 @@ MAX_NAME_LENGTH = 256
 MAX_VALUE_LENGTH = 16 * 1024
 _MAX_QUOTED_LENGTH = 64
 _GRAFANA_VERSION = "1"
-"""The default webhook of Grafana has the fields of Alertmanager's version 4."""
+"""The ``version`` in the default webhook of Grafana, which has the fields of Alertmanager's version 4."""
 
 _FINGERPRINT = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")
-"""Fingerprints that are allowed in the name of an annotation."""
+"""Matches the fingerprints that are allowed in the name of an annotation."""
 
 
 class BadRequestError(Exception):
@@ -73,6 +73,7 @@ def parse_webhook(body: bytes) -> AlertGroup:
         webhook = _Webhook.model_validate_json(body)
     except pydantic.ValidationError as error:
         raise BadRequestError(describe_validation_error(error)) from error
+
     if webhook.version not in {"4", _GRAFANA_VERSION}:
         raise BadRequestError(
             f'version: expected "4" (Alertmanager\'s own webhook payload), got {webhook.version[:32]!r}; '
@@ -80,6 +81,7 @@ def parse_webhook(body: bytes) -> AlertGroup:
         )
     if len(webhook.alerts) > MAX_ALERTS:
         raise BadRequestError(f"alerts: {len(webhook.alerts)} alerts, at most {MAX_ALERTS} are accepted")
+
     return AlertGroup(
         alerts=tuple(
             _parse_alert(document, position, webhook.externalURL) for position, document in enumerate(webhook.alerts)
@@ -111,6 +113,7 @@ def _parse_alert(document: Any, position: int, external_url: str) -> Alert | Mal
         return malformed(str(error))
     if starts_at is None:
         return malformed("startsAt: year 1 is the zero time of Go, expected when the alert began to fire")
+
     return Alert(
         fingerprint=_to_valid_fingerprint(alert),
         firing=alert.status == "firing",
@@ -136,7 +139,8 @@ def _check_size(alert: _Alert) -> None:
 
 
 def _limit_texts(values: Any) -> dict[str, str]:
-    """Truncates long texts, and skips other values. No decision depends on an annotation."""
+    """Returns a limited number of labels or annotations, with long texts truncated and other values skipped. This is
+    safe, because no decision depends on an annotation."""
     texts = ((name, without_credentials(value)) for name, value in lenient.string_map(values).items())
     return {
         name[:MAX_NAME_LENGTH]: value if len(value) <= MAX_VALUE_LENGTH else value[: MAX_VALUE_LENGTH - 1] + ELLIPSIS
@@ -145,7 +149,8 @@ def _limit_texts(values: Any) -> dict[str, str]:
 
 
 def _parse_alert_time(text: str, field: str) -> datetime.datetime | None:
-    """The time in UTC. None for Go's zero time, which Alertmanager sends for a time that is not known yet."""
+    """Parses a time into UTC. Returns None for Go's zero time, which Alertmanager sends if it does not know a time
+    yet."""
     quoted = repr(text[:_MAX_QUOTED_LENGTH])
     try:
         time = datetime.datetime.fromisoformat(text)
@@ -186,14 +191,15 @@ def describe_validation_error(error: pydantic.ValidationError) -> str:
 _PATH = "/api/v2/alerts"
 _STATUS_PATH = "/api/v2/status"
 _MAX_BODY_BYTES = 16 * 1024 * 1024
-"""Bytes of one peer's response, enough for 20,000 alerts. Python needs five times this memory for each peer."""
+"""The limit for one peer's response, enough for 20,000 alerts. Python needs five times this memory for each peer."""
 _MAX_JSON_VALUES = 2_000_000
-"""JSON values in one peer's response. An alert has about 40."""
+"""The limit for the JSON values in one peer's response. An alert has about 40."""
 _ALERTS_PER_WEBHOOK = 1_000
 
 
 class AlertmanagerAlerts:
-    """Implements ``protocols.AlertQuery``. With several peers it returns the alerts of all of them."""
+    """Reads alerts from the API of Alertmanager. With several peers, it returns the alerts of all of them. Implements
+    ``protocols.AlertQuery``."""
 
     def __init__(
         self,
@@ -213,8 +219,8 @@ class AlertmanagerAlerts:
     ) -> None:
         """``receiver`` is a regular expression for receivers, empty for all. ``is_selected`` filters alerts by labels.
 
-        ``timeout`` is the time limit for each peer in seconds. ``with_probes``: silenced test alerts count.
-        ``with_suppressed``: silenced and inhibited alerts are returned too, with their ``suppression``.
+        ``timeout`` is the time limit for each peer in seconds. With ``with_probes``, silenced test alerts count. With
+        ``with_suppressed``, silenced and inhibited alerts are returned too, with their ``suppression``.
         """
         self._with_suppressed = with_suppressed
         self._with_probes = with_probes
@@ -228,11 +234,12 @@ class AlertmanagerAlerts:
         self._timeout = timeout
 
     async def read_firing_alerts(self) -> AlertGroup:
-        """Raises ExternalError if no peer has returned alerts."""
+        """Returns the firing alerts of all peers that answer. Raises ExternalError if no peer has returned alerts."""
         results = await asyncio.gather(*(self._read_peer(url) for url in self._urls), return_exceptions=True)
         for result in results:
             if isinstance(result, BaseException) and not isinstance(result, errors.ExternalError):
                 raise result
+
         responses = {
             url: result
             for url, result in zip(self._urls, results, strict=True)
@@ -240,6 +247,7 @@ class AlertmanagerAlerts:
         }
         if not responses:
             raise next(result for result in results if isinstance(result, errors.ExternalError))
+
         # A thread parses megabytes of JSON, so that webhooks are answered in time.
         return await asyncio.to_thread(self._parse, responses)
 
@@ -268,7 +276,8 @@ class AlertmanagerAlerts:
         return [alert for alert in alerts if self._is_returned(alert)]
 
     def _is_returned(self, alert: Any) -> bool:
-        """An inhibited test alert must fail its test, and hold nothing."""
+        """Whether an alert of a peer belongs in the result. An inhibited test alert never does: it must fail its test,
+        and hold nothing."""
         return not _read_suppression(alert) or (self._with_suppressed and not is_drill(mapping(alert.get("labels"))))
 
     async def read_configuration(self) -> Mapping[str, Any]:
@@ -288,14 +297,16 @@ class AlertmanagerAlerts:
                     return await asyncio.to_thread(_parse_configuration, text)
             if status != 200 and status not in http_responses.ACCESS_STATUSES:
                 problems.append(errors.Unavailable(f"{_describe(url)}: HTTP {status}"))
+
         if problems and len(problems) == len(self._urls):
             raise problems[0]
         return {}
 
     async def read_starts(self) -> tuple[str, ...] | None:
-        """When each peer has started, as it states it. ``None`` if one of them does not say it.
+        """Returns the start time that each peer states, or ``None`` if one of them does not state it.
 
-        Another result shows a restart. The times themselves say nothing, because the clock of a peer can be wrong.
+        A change of the result shows a restart. The times themselves say nothing, because the clock of a peer can be
+        wrong.
         """
         starts = []
         for url in self._urls:
@@ -307,13 +318,14 @@ class AlertmanagerAlerts:
         return tuple(starts) if all(starts) else None
 
     async def _get(self, url: str, query: Mapping[str, str]) -> tuple[int, Any]:
-        """The status, and the decoded body if the status is 200."""
+        """Sends a GET to one peer. Returns the status, and the decoded body if the status is 200."""
         access = self._access
         headers, tls = await asyncio.to_thread(
             lambda: (access.read_headers("Alertmanager"), access.read_tls("Alertmanager"))
         )
         name = _describe(url)
         url = without_credentials(url) if "Authorization" in headers else url
+
         try:
             async with (
                 asyncio.timeout(self._timeout),
@@ -328,6 +340,7 @@ class AlertmanagerAlerts:
             ):
                 body, is_truncated = await http_responses.read_body(response, _MAX_BODY_BYTES)
                 status = response.status
+
             if is_truncated:
                 raise errors.Rejected(
                     f"{name}: more than {_MAX_BODY_BYTES >> 20} MiB of alerts: limit alert_polling.receiver to the "
@@ -342,7 +355,8 @@ class AlertmanagerAlerts:
 
 
 def _read_suppression(alert: Any) -> str:
-    """A silence outranks an inhibition. A test alert is silenced only so that it notifies nobody."""
+    """Returns ``silenced``, ``inhibited``, or an empty text for an active alert. A silence outranks an inhibition. The
+    silence of a test alert does not count, because it only keeps the alert from notifying people."""
     match alert:
         case {"status": {"silencedBy": [_, *_]}, "labels": dict(labels)} if not is_drill(labels):
             return "silenced"
@@ -352,7 +366,8 @@ def _read_suppression(alert: Any) -> str:
 
 
 def _describe(url: str) -> str:
-    """Users of a namespace can read error messages in the results of checks, so the name contains no credentials."""
+    """Names a peer in error messages. The name has no credentials, because the users of a namespace can read these
+    messages in the results of checks."""
     return f"Alertmanager at {without_credentials(url)}"
 
 
@@ -368,7 +383,7 @@ def _parse_configuration(text: str) -> Mapping[str, Any]:
 def _to_webhooks(
     responses: Mapping[str, list[Any]], is_selected: Callable[[Mapping[str, str]], bool]
 ) -> Iterator[dict[str, Any]]:
-    """Webhooks with the selected alerts, newest first. An alert that several peers have occurs once."""
+    """Yields webhooks with the selected alerts, newest first. An alert that several peers have occurs once."""
     alerts: dict[object, Any] = {}
     for position, alert in enumerate(*response for response in responses.values()):
         if not isinstance(at(alert, "labels"), dict):
@@ -378,6 +393,7 @@ def _to_webhooks(
             if key in alerts and _read_suppression(alert):
                 continue  # it is active if one peer sends its webhook
             alerts[key] = _to_webhook_alert(alert)
+
     # Alertmanager formats all times in UTC, so they can be sorted as texts. New alerts are more likely to be about the
     # current revision.
     newest_first = sorted(alerts.values(), key=_start_time, reverse=True)

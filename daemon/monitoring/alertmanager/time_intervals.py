@@ -16,7 +16,7 @@ _NUMBERS = {name: number for number, name in (*enumerate(_WEEKDAYS), *enumerate(
 
 
 def is_muted(config: Mapping[str, Any], route: RouteMatch, now: datetime.datetime) -> bool:
-    """An interval that cannot be read mutes the route (invariant 8)."""
+    """Whether its time intervals mute a route at this time. An interval that cannot be read mutes it (invariant 8)."""
     try:
         is_active = not route.active_intervals or _is_in_any(config, route.active_intervals, now)
         return not is_active or _is_in_any(config, route.mute_intervals, now)
@@ -50,12 +50,13 @@ def _contains(interval: Mapping[str, Any], now: datetime.datetime) -> bool:
 
 
 def _read_number(text: str, last_day: int) -> int:
-    """A negative day counts from the end of the month."""
+    """Reads one end of a range of weekdays, days, months or years. A negative day counts from the end of the month."""
     number = int(_NUMBERS.get(text.lower(), text))
     return last_day + 1 + number if number < 0 else number
 
 
 def _read_minute(value: object) -> int:
-    """YAML 1.1 reads ``17:00`` without quotes as the number 1020."""
+    """Reads a time of day as minutes since midnight. It can be a number already, because YAML 1.1 reads ``17:00``
+    without quotes as 1020."""
     hours, _, minutes = str(value).rpartition(":")
     return 60 * int(hours or 0) + int(minutes)

@@ -18,18 +18,22 @@ from daemon.util.parsing.lenient import sequence
 from daemon.util.parsing.text import truncate_line, without_credentials
 
 _MAX_BODY_BYTES = 1024 * 1024
-"""A valid instant query returns few series, with one number each."""
+"""The default limit for the size of an answer. A valid instant query returns few series, with one number each."""
 _MAX_ERROR_LENGTH = 300
 _CURRENT_DATA = {"latency_offset": "1ms", "nocache": "1"}
-"""By default, VictoriaMetrics answers an instant query with the state of 30 seconds ago, when a canary may have had no
-requests or no errors yet. Its older versions know only ``nocache``. Prometheus ignores both parameters."""
+"""The parameters that make an instant query return the current state.
+
+By default, VictoriaMetrics answers with the state of 30 seconds ago, when a canary may have had no requests or no
+errors yet. Its older versions know only ``nocache``. Prometheus ignores both parameters.
+"""
 _EXTERNAL_LABELS = re.compile(r"^( +)external_labels:\n((?:\1 .*\n)+)", re.MULTILINE)
 _HINT_PREFIX = "PromQL info:"
-"""Prometheus 2 puts hints about a query among the warnings. They do not mean that data is missing."""
+"""Marks the hints about a query that Prometheus 2 puts among the warnings. They do not mean that data is missing."""
 
 
 class PrometheusApi:
-    """Error messages are stored, so they contain no credentials, and no answer of a proxy."""
+    """The client of one server with the API of Prometheus. Its error messages contain no credentials and no answer of a
+    proxy, because they are stored."""
 
     def __init__(self, session: aiohttp.ClientSession, url: str, access: Access, timeout: float | None = None) -> None:
         """``timeout`` is in seconds. Without it, the caller sets a time limit."""
@@ -50,18 +54,23 @@ class PrometheusApi:
         max_bytes: int = _MAX_BODY_BYTES,
         allows_partial: bool = False,
     ) -> Any:
-        """The ``data`` of a complete answer. Raises Rejected for an invalid query or credentials, else Unavailable."""
+        """Sends a request to ``/api/v1/PATH``, and returns the ``data`` of a complete answer.
+
+        Raises Rejected for an invalid query or invalid credentials, and Unavailable for other failures.
+        """
         further = self._instant_parameters if path == "query" else {}
         answer = await self.send(method, path, {**parameters, **further}, max_bytes)
         if answer.status == 400 and any(name.encode() in answer.body for name in further):
             self._instant_parameters = {}  # this server rejects parameters that it does not know
             answer = await self.send(method, path, parameters, max_bytes)
+
         if answer.status in {400, 422}:
             raise errors.Rejected(f"{self.name}: {_read_error(answer)}")
         if answer.status in {401, 403}:
             raise errors.Rejected(f"{self.name}: HTTP {answer.status}: credentials were not accepted")
         if answer.status != 200:
             raise errors.Unavailable(f"{self.name}: {_read_error(answer)}")
+
         document = answer.json(self.name)
         if not isinstance(document, dict):
             expected = "an instant vector or a scalar" if path == "query" else "an object"
@@ -75,14 +84,16 @@ class PrometheusApi:
         return document.get("data")
 
     async def send(self, method: str, path: str, parameters: Mapping[str, str], max_bytes: int) -> HttpResponse:
-        """Any answer of ``/api/v1/PATH``. Raises Unavailable."""
+        """Sends a request to ``/api/v1/PATH``, and returns the answer with any status. Raises Unavailable without
+        one."""
         labels = self._access.cluster_labels
         if labels and "query" in parameters and await self._can_have_other_clusters():
             parameters = {**parameters, "query": select_cluster(parameters["query"], labels)}
         return await self._send(method, path, parameters, max_bytes)
 
     async def _can_have_other_clusters(self) -> bool:
-        """False for the Prometheus that adds the external labels. There, labels of these names belong to the pods."""
+        """Whether the server can have the series of other clusters. False for the Prometheus that adds the external
+        labels: there, labels of these names belong to the pods."""
         if self._is_shared is None:
             answer = await self._send("GET", "status/config", {}, _MAX_BODY_BYTES)
             if answer.status in {429, 502, 503, 504}:
@@ -99,6 +110,7 @@ class PrometheusApi:
         tls = self._access.read_tls("Prometheus")
         base = without_credentials(self._url) if "Authorization" in headers else self._url
         is_get = method == "GET"
+
         try:
             url = yarl.URL(f"{base}/api/v1/{path}")
             async with (
@@ -124,7 +136,8 @@ class PrometheusApi:
 
 
 def describe_missing_data(document: Mapping[str, Any]) -> str:
-    """Empty for a complete answer. If a store fails, VictoriaMetrics sets ``isPartial``, and Thanos adds a warning."""
+    """Says why an answer is partial. Empty for a complete one. If a store fails, VictoriaMetrics sets ``isPartial``,
+    and Thanos adds a warning."""
     warnings = [one for one in map(str, sequence(document.get("warnings"))) if _HINT_PREFIX not in one]
     if not warnings and not document.get("isPartial"):
         return ""

@@ -13,13 +13,14 @@ from daemon.util import errors, system
 
 _INTERVAL_SECONDS = 30.0
 _MIN_LAG_SECONDS = 2.0
-"""VictoriaMetrics rounds the time of a query."""
+"""A difference of the clocks up to this counts as 0, because VictoriaMetrics rounds the time of a query."""
 _MAX_LAG_SECONDS = 3600.0
-"""A larger difference is no reading of a clock."""
+"""A stated time that is this far from Pullback's is no reading of a clock, so the lag counts as 0."""
 
 
 class PrometheusClock:
-    """``lag`` is 0 until Prometheus has answered. After an error, the last result stays."""
+    """Measures in ``lag`` how far the clock of Prometheus is behind. The lag is 0 until Prometheus has answered. After
+    an error, the last result stays."""
 
     def __init__(self, api: PrometheusApi, clock: system.Clock) -> None:
         self._api = api
@@ -27,14 +28,14 @@ class PrometheusClock:
         self.lag = datetime.timedelta()
 
     async def run(self) -> None:
-        """Runs until it is cancelled."""
+        """Measures the lag at an interval, until it is cancelled."""
         while True:
             with contextlib.suppress(errors.ExternalError):
                 await self.measure()
             await asyncio.sleep(_INTERVAL_SECONDS)
 
     async def measure(self) -> None:
-        """Raises ExternalError."""
+        """Asks Prometheus for its time, and updates ``lag``. Raises ExternalError."""
         sent_at = self._clock.now().timestamp()
         match await self._api.read("GET", "query", {"query": "time()"}):
             case {"result": [int(stated) | float(stated), _] | [{"value": [int(stated) | float(stated), _]}]}:

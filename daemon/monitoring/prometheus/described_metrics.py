@@ -50,11 +50,12 @@ _UNCLEAR_SECONDS = 30.0
 _SCRAPE_RATE = 0.5
 """Requests per second that scrapes and the health checks of a load balancer can cause in one sidecar."""
 _SCRAPERS = "|unknown|.*(prometheus|vmagent|collector|alloy|grafana-agent).*"
-"""Values of Istio's ``source_workload``. A caller outside the mesh is unknown."""
+"""Matches the values of Istio's ``source_workload`` that can be scrapers. A caller outside the mesh is ``unknown``."""
 
 
 class DescribedCanaryMetrics(PrometheusCanaryMetrics):
-    """Also reads sources of the type ``DescribedSource``."""
+    """Reads the series of charts from the standard metrics of Istio, and from sources of the type
+    ``DescribedSource``."""
 
     def __init__(
         self,
@@ -102,7 +103,7 @@ class DescribedCanaryMetrics(PrometheusCanaryMetrics):
 
 
 def _chart_query(metric: ChartMetric, source: DescribedSource, seconds: float) -> str:
-    """Empty for a percentile without a histogram."""
+    """The PromQL of a chart, over a window of ``seconds``. Empty for a percentile without a histogram."""
     found = source.description
     window = f"{math.ceil(seconds * 1000)}ms"
     if metric is ChartMetric.REQUESTS:
@@ -120,8 +121,11 @@ def _chart_query(metric: ChartMetric, source: DescribedSource, seconds: float) -
 
 
 class DescribedTrafficMetrics(PrometheusTrafficMetrics):
-    """For the default of ``proof.prometheus_query``. That query comes first, because it also counts requests that reach
-    no pod. It does not apply to a Rollout."""
+    """Reads the request rate of a canary when ``proof.prometheus_query`` has its default.
+
+    That query comes first, because it also counts requests that reach no pod. It does not apply to a Rollout. If it
+    gives no rate, the description of the canary's requests is used.
+    """
 
     def __init__(
         self,
@@ -140,7 +144,8 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
 
     @override
     def has_canary_metrics(self, canary: Canary) -> bool:
-        """False for a while after a read that has shown neither requests of users nor their absence."""
+        """Whether the metrics can show the canary's requests. False for a while after a read that has shown neither
+        requests of users nor their absence."""
         return asyncio.get_running_loop().time() >= self._unclear_until.get(canary.ref, -math.inf)
 
     @override
@@ -152,6 +157,7 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
                 return rate
             self._note_unclear(canary)
             return None
+
         try:
             found = await self._describer.describe(canary)
         except errors.ExternalError:
@@ -170,7 +176,8 @@ class DescribedTrafficMetrics(PrometheusTrafficMetrics):
         self._unclear_until[canary.ref] = now + _UNCLEAR_SECONDS
 
     async def _has_users(self, matchers: str, seconds: float) -> bool:
-        """Istio's series have no path, so a scrape through a sidecar counts like the request of a user."""
+        """Whether the selected pods get more requests than monitoring explains. Istio's series have no path, so a
+        scrape through a sidecar counts like the request of a user."""
         every, unclear = (
             f"rate({ISTIO.counter}{{{join(matchers, further)}}}[{seconds:g}s])"
             for further in ("", join('reporter="destination"', match("source_workload", _SCRAPERS)))

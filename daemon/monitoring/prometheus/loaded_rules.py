@@ -9,11 +9,11 @@ from daemon.util.http.http_client import HttpResponse
 
 _MAX_BYTES = 32 * 1024 * 1024
 _MAX_VALUES = 500_000
-"""About 20,000 rules."""
+"""The limit for the JSON values in the answer, enough for about 20,000 rules."""
 
 
 async def list_groups(api: PrometheusApi) -> list[RuleGroup]:
-    """Raises Unavailable and Unreadable."""
+    """Returns the rule groups that the server has loaded. Raises Unavailable and Unreadable."""
     return await _decode(api, await api.send("GET", "rules", {"exclude_alerts": "true"}, _MAX_BYTES))
 
 

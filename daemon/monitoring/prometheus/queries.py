@@ -21,15 +21,15 @@ _CANARY_FIELDS = frozenset({"canary_service", "revision"})
 """Placeholders that distinguish the canary of a Rollout from its stable version."""
 
 _PROPAGATION_QUERY = "histogram_quantile(1, sum by (le) (rate(pilot_proxy_convergence_time_bucket[10m])))"
-"""Istio: seconds from a change of the configuration until every proxy has applied it."""
+"""Asks how many seconds Istio takes from a change of the configuration until every proxy has applied it."""
 _MIN_STEP_SECONDS = 5.0
 _MAX_POINTS = 1000
-"""Points of a range query."""
+"""The most points that a range query asks for."""
 _UNEXPECTED_FORM = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
 
 
 class PrometheusTrafficMetrics:
-    """Implements ``TrafficMetrics`` with one configured query."""
+    """Reads the request rate of a canary with one configured query. Implements ``TrafficMetrics``."""
 
     def __init__(
         self, session: aiohttp.ClientSession, *, url: str, query: str, timeout: float, access: Access = ANONYMOUS
@@ -89,7 +89,7 @@ class PrometheusTrafficMetrics:
             raise errors.Rejected(f"proof.prometheus_query cannot be filled in: {error}") from error
 
     async def _request(self, path: str, parameters: Mapping[str, str]) -> Any:
-        """The ``data`` of a response. Raises ExternalError."""
+        """Sends a GET to the API, and returns the ``data`` of the response. Raises ExternalError."""
         return await self._api.read("GET", path, parameters)
 
     def _convert[Result](self, convert: Callable[[Any], Result], data: Any) -> Result:
@@ -114,7 +114,7 @@ def _last_positive_time(data: dict[str, Any]) -> datetime.datetime | None:
 
 
 def parse_number(value: Any) -> float:
-    """Raises ValueError for NaN and infinity, which are the results of a division by zero."""
+    """Parses the value of a sample. Raises ValueError for NaN and infinity, the results of a division by zero."""
     number = float(value)
     if not math.isfinite(number):
         raise ValueError(value)
@@ -130,7 +130,7 @@ PERCENTILES = {ChartMetric.P50: 0.5, ChartMetric.P95: 0.95, ChartMetric.P99: 0.9
 
 
 class PrometheusCanaryMetrics:
-    """Implements ``CanaryMetrics``."""
+    """Reads the series of charts from the standard metrics of Istio. Implements ``CanaryMetrics``."""
 
     def __init__(
         self, session: aiohttp.ClientSession, *, url: str, window: float, timeout: float, access: Access = ANONYMOUS
@@ -162,7 +162,7 @@ class PrometheusCanaryMetrics:
         return self._single(await self._ask(query, span), span)
 
     async def _ask(self, query: str, span: ChartRange) -> Any:
-        """Raises the family of ExternalError."""
+        """Sends a range query, and returns its ``result``. Raises ExternalError or a subclass."""
         data = {"query": query, "start": str(span.start), "end": str(span.end), "step": str(span.step)}
         found = await self._api.read("POST", "query_range", data, max_bytes=_MAX_ANSWER_BYTES, allows_partial=True)
         try:
@@ -192,7 +192,7 @@ class PrometheusCanaryMetrics:
 
 
 def _rate_query(metric: ChartMetric, label: SourceLabel, selector: str, window: int) -> str:
-    """``window`` in milliseconds."""
+    """The PromQL of one chart for the selected sources. ``window`` is in milliseconds."""
     by = f"destination_workload_namespace,{label}"
     total = f"sum by ({by}) (rate(istio_requests_total{{{selector}}}[{window}ms]))"
     match metric:
@@ -208,7 +208,7 @@ def _rate_query(metric: ChartMetric, label: SourceLabel, selector: str, window: 
 
 
 def _increase(selector: str, window: int) -> str:
-    """The requests of each series in the window, including those of a series that is new in it.
+    """PromQL for the requests of each series in the window, including those of a series that is new in it.
 
     The first failure of a pod creates a series, whose first value is not 0. ``increase`` ignores this value, and a
     canary that is rolled back early has no other failures.

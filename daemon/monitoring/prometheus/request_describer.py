@@ -14,25 +14,28 @@ from daemon.monitoring.request_metrics.spellings import Series
 from daemon.util import errors
 
 _FOUND_SECONDS = 300.0
+"""How long the description of a canary is used before Prometheus is asked again."""
 _MISSING_SECONDS = 60.0
-"""How long an answer is used."""
+"""How long the answer that no series describe a canary is used before Prometheus is asked again."""
 _MAX_ANSWERS = 10_000
 _MAX_QUERIES = 4
 _MAX_ANSWER_BYTES = 4 * 1024 * 1024
 
 
 class RequestDescriber:
-    """``custom`` are the metrics of ``detection.metrics``."""
+    """Finds and caches the description of each canary's requests. ``custom`` are the metrics of
+    ``detection.metrics``."""
 
     def __init__(self, api: PrometheusApi, custom: Sequence[Family] = ()) -> None:
         self._api = api
         self._custom = custom
         self._queries = asyncio.Semaphore(_MAX_QUERIES)
         self._answers: dict[tuple[str, str], tuple[RequestDescription | None, float]] = {}
-        """With the time until which they are used."""
+        """The cached descriptions by name and UID of the canary, each with the time until which it is used."""
 
     async def describe(self, canary: Canary) -> RequestDescription | None:
-        """None if no series describe it. Raises ExternalError if Prometheus does not answer."""
+        """Returns the description of the canary's requests, or None if no series describe them. Raises ExternalError if
+        Prometheus does not answer."""
         key = (str(canary.ref), canary.uid)
         now = asyncio.get_running_loop().time
         async with self._queries:

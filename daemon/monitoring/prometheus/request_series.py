@@ -11,7 +11,8 @@ from daemon.util import errors
 
 
 async def find(ask: Callable[[str], Awaitable[list[Series]]], canary: Canary, custom: Sequence[Family]) -> list[Series]:
-    """``ask`` sends an instant query. Raises ExternalError."""
+    """Returns the series that can count the requests of a canary. ``ask`` sends an instant query. Raises
+    ExternalError."""
 
     async def read(queries: Sequence[str]) -> list[Series]:
         return [one for query in queries for one in await ask(query)]

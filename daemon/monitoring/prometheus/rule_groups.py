@@ -10,7 +10,7 @@ from daemon.util.parsing.lenient import at, mapping, sequence, text
 
 _MAX_SECONDS = 1e9
 _KEEP_FIRING = ("keepFiringFor", "keep_firing_for")
-"""Of Prometheus, and of vmalert."""
+"""The name of the field ``keep_firing_for`` in the answer of Prometheus, and in that of vmalert."""
 
 
 class LoadedRule(NamedTuple):
@@ -20,25 +20,25 @@ class LoadedRule(NamedTuple):
     labels: Mapping[str, Any]
     annotations: Mapping[str, Any]
     duration: float
-    """``for``, in seconds."""
+    """The ``for`` of the rule, in seconds."""
     keep_firing_for: float
-    """Seconds."""
+    """How long the alert keeps firing after its condition has ended, in seconds."""
     is_evaluated: bool
     error: str | None
-    """None unless the last evaluation has failed."""
+    """The error of the last evaluation. None unless that has failed."""
     data_source: str
-    """Only vmalert names one."""
+    """The type of the rule's data source. Only vmalert names one."""
 
 
 class RuleGroup(NamedTuple):
     name: str
     interval: float
-    """Seconds."""
+    """The seconds between two evaluations of the group."""
     rules: tuple[LoadedRule, ...]
 
 
 def read_groups(answer: object) -> list[RuleGroup]:
-    """``answer`` is the whole JSON document."""
+    """Returns the rule groups in ``answer``, which is the whole JSON document."""
     return [
         RuleGroup(
             text(group.get("name")),

@@ -34,7 +34,8 @@ _SCALE_PRESERVING = frozenset({"abs", "round", "clamp_max", "clamp_min", "clamp"
 def iterate_expanded(
     expression: Expression, recordings: Recordings, expanded: frozenset[str] = frozenset()
 ) -> Iterator[Expression]:
-    """Like ``iterate_nodes``, with the nodes of recording rules, except those of the series in ``expanded``."""
+    """Yields all nodes of an expression, and those of the recording rules that it uses. The rules of the series in
+    ``expanded`` are left out."""
     for one in iterate_nodes(expression):
         yield one
         if isinstance(one, Selector) and one.metric in recordings and one.metric not in expanded:
@@ -55,7 +56,7 @@ def find_selected_values(expression: Expression) -> dict[str, str]:
 
 
 def find_windows(expression: Expression, recordings: Recordings) -> list[float]:
-    """Seconds of every range."""
+    """The length in seconds of every range and subquery in an expression."""
     found = [one.window for one in find_selectors(expression, recordings) if one.window is not None]
     return found + [one.window for one in iterate_expanded(expression, recordings) if isinstance(one, Subquery)]
 
@@ -114,7 +115,7 @@ class ErrorCondition:
     window: float
 
     def seconds_at(self, error_rate: float) -> float:
-        """From the first failed request until the condition is true."""
+        """The seconds from the first failed request until the condition is true. Infinite if it never becomes true."""
         return self.window * self.threshold / error_rate if self.threshold < error_rate else math.inf
 
 
@@ -143,7 +144,8 @@ def compares_measurements(expression: Expression) -> bool:
 
 
 def find_scale(measured: Expression, recordings: Recordings) -> float | None:
-    """1 for a ratio, 100 for a percentage, None for other measurements."""
+    """The value that stands for "all" in a measurement: 1 for a ratio, 100 for a percentage. None for other
+    measurements."""
     match measured:
         case Selector() if measured.metric in recordings:
             others = {name: one for name, one in recordings.items() if name != measured.metric}
@@ -176,7 +178,7 @@ def find_scale(measured: Expression, recordings: Recordings) -> float | None:
 
 
 def evaluate_constant(expression: Expression) -> float | None:
-    """None if the expression is not constant."""
+    """Computes the value of an expression. Returns None if the expression is not constant."""
     match expression:
         case Number():
             return expression.value
@@ -224,10 +226,10 @@ def _find_factor(expression: Expression) -> float:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Labels:
-    """The label names of a result.
+    """The label names of the result of an expression.
 
-    ``is_exact``: it has exactly these ``names``. Otherwise it has all labels of its series except ``names``, and
-    certainly those in ``added``.
+    With ``is_exact``, the result has exactly these ``names``. Otherwise it has all labels of its series except
+    ``names``, and certainly those in ``added``.
     """
 
     is_exact: bool
@@ -236,7 +238,7 @@ class Labels:
 
     @property
     def exact_names(self) -> frozenset[str]:
-        """Empty unless all labels are known."""
+        """The names of all labels of the result. Empty unless all of them are known."""
         return self.names if self.is_exact else frozenset()
 
     def has(self, name: str) -> bool:

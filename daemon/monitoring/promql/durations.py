@@ -25,12 +25,13 @@ _OPERATORS: Mapping[type[ast.operator], Callable[[float, float], float]] = {
 
 
 def simplify_range(text: str) -> str:
-    """``text`` is what stands between the brackets of a range or a subquery. Raises ValueError."""
+    """Replaces the duration expressions in ``text`` by plain durations. ``text`` is what stands between the brackets of
+    a range or a subquery. Raises ValueError."""
     return ":".join(part if _PLAIN.fullmatch(part) else simplify(part) for part in text.split(":"))
 
 
 def simplify(expression: str) -> str:
-    """``2*1m`` becomes ``120000ms``. Raises ValueError."""
+    """Computes a duration expression: ``2*1m`` becomes ``120000ms``. Raises ValueError."""
     problem = f"expected a duration, got {expression[:_MAX_LENGTH]!r}"
     if len(expression) > _MAX_LENGTH or _TOKEN.sub("", expression):
         raise ValueError(problem)

@@ -21,7 +21,8 @@ _KEYWORD = re.compile(
 
 
 def restrict(query: str, matchers: Mapping[str, str]) -> str:
-    """``matchers`` are by label. A selector that has its own matcher for a label keeps that."""
+    """Adds ``matchers``, which are given by label, to each selector of the query. A selector that has its own matcher
+    for a label keeps that."""
 
     def replace(token: re.Match[str]) -> str:
         if (own := token["matchers"]) is not None:

@@ -15,10 +15,11 @@ SET_OPERATORS = frozenset({"and", "or", "unless"})
 
 _NESTING = re.compile(r"[-+*/%^(<>]|[=!]=|\b(?:and|or|unless|atan2)\b", re.IGNORECASE)
 _MAX_NESTING = 250
-"""Operators and brackets in one expression. The parser recurses for each of them, and has no limit: ten thousand
-overflow the stack of the process."""
+"""The limit for operators and brackets in one expression. The parser recurses for each of them, and has no limit of its
+own: ten thousand overflow the stack of the process."""
 _MAX_COPIES = 40_000
-"""Entries of lists, times operators and brackets. The parser copies the whole operand at each operator."""
+"""The limit for the entries of lists, multiplied by the operators and brackets. The parser copies the whole operand at
+each operator."""
 _MAX_CHECKED_PATTERNS = 16
 
 STRING = r"""(?:"(?:[^"\\]|\\.)*+"?|'(?:[^'\\]|\\.)*+'?|`[^`]*+`?)"""
@@ -27,7 +28,7 @@ _STRING_OR_COMMENT = re.compile(
     rf"(?P<operator>[=!]~)(?:\s|{COMMENT})*+(?P<pattern>{STRING})?|{STRING}|{COMMENT}", re.DOTALL
 )
 _BRACKETS = r"\((?:[^()]|\((?:[^()]|\([^()]*+\))*+\))*+\)"
-"""To a depth of three."""
+"""Matches an expression in parentheses, which can be nested to a depth of three."""
 _NEWER_SYNTAX = re.compile(
     rf"{STRING}|{COMMENT}|\[(?P<range>[^][]*+)\](?:\s*+(?:anchored|smoothed)\b)?"
     rf"|(?<![\w:])offset(?![\w:])\s*+(?P<offset>[-+]?\s*+[a-z_]*+{_BRACKETS})"
@@ -57,7 +58,7 @@ class Selector:
     metric: str
     matchers: tuple[LabelMatcher, ...]
     window: float | None = None
-    """Seconds; None for an instant vector."""
+    """The range of the selector in seconds. None for an instant vector."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -78,7 +79,8 @@ class Call:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Aggregation:
-    """``grouping`` is ``by``, ``without`` or empty. Without grouping, the result has no labels."""
+    """An aggregation such as ``sum by (pod) (...)``. ``grouping`` is ``by``, ``without`` or empty. Without grouping,
+    the result has no labels."""
 
     operator: str
     grouping: str
@@ -88,8 +90,8 @@ class Aggregation:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Binary:
-    """``matching`` is ``on``, ``ignoring`` or empty. ``group`` is ``left``, ``right`` or empty; ``included`` are its
-    labels."""
+    """An operator with two operands. ``matching`` is ``on``, ``ignoring`` or empty. ``group`` is ``left``, ``right`` or
+    empty, and ``included`` are the labels of that group modifier."""
 
     operator: str
     left: Expression
@@ -114,7 +116,7 @@ type _Patterns = Mapping[str, tuple[str, str]]
 
 
 def parse(text: str, *, checks_patterns: bool = True) -> Expression:
-    """Raises PromqlError. Without ``checks_patterns``, it compiles no regular expression."""
+    """Parses PromQL. Raises PromqlError. Without ``checks_patterns``, it compiles no regular expression."""
     try:
         text, patterns = _take_patterns(text)
         _check_size(text)

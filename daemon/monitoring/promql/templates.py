@@ -13,7 +13,7 @@ from daemon.monitoring.promql import syntax
 
 _LITERAL = re.compile(r"""(?P<comment>\#[^\n]*)|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`""", re.DOTALL)
 _NUMBER_OR_DURATION = re.compile(r"[A-Za-z0-9_.]*")
-"""The only values that are allowed outside quotes, for example ``90s``."""
+"""Matches the only values that are allowed outside quotes, for example ``90s``."""
 _SAMPLE_VALUE = "98765s"
 _REGEX_CHARACTERS = str.maketrans({character: f"\\{character}" for character in r"\.+*?()|[]{}^$"})
 
@@ -35,7 +35,8 @@ def quote(value: str, *, quotes: str = '"', is_pattern: bool = False) -> str:
 
 
 def fill(template: str, values: Mapping[str, str]) -> str:
-    """The query. Raises ValueError for a name outside quotes, and KeyError for an unknown placeholder."""
+    """Returns the query with its placeholders filled in. Raises ValueError for a name outside quotes, and KeyError for
+    an unknown placeholder."""
     parts: list[str] = []
     end = 0
     for literal in _LITERAL.finditer(template):
@@ -74,7 +75,7 @@ def metric_names(query: str) -> tuple[str, ...]:
 
 
 def name_label(name: str) -> str:
-    """Names such as ``http.route`` need quotes."""
+    """Writes the name of a label for PromQL. Names such as ``http.route`` need quotes."""
     return name if name.isascii() and name.isidentifier() else f'"{quote(name)}"'
 
 

@@ -29,23 +29,26 @@ INTERVAL = 15
 """Seconds between two evaluations. Scrapes that are more frequent do not shorten the windows."""
 _UNKNOWN_SCRAPE_SECONDS = 30
 _INLINED = ("successes:", "twin_error_ratio:", "stable_error_ratio:long", "stable_pods")
-"""Records that few rules use, and whose earlier values none needs."""
+"""The beginnings of the names of the records that are replaced by their expressions. Few rules use them, and no rule
+needs their earlier values."""
 _PAUSE_SECONDS = 120
+"""A bounded latency alert fires for less than this time within ``_PAUSE_AGAIN_SECONDS``."""
 _PAUSE_AGAIN_SECONDS = 1800
-"""A bounded latency alert fires for less than the first time within the second."""
+"""The period in which a bounded latency alert fires for less than ``_PAUSE_SECONDS``."""
 CHANCE = 3
-"""Subtracted from the square root of the errors. This is 6 standard deviations of independent errors, and 3.5 of
-errors that come in threes."""
+"""The allowance for chance, which is subtracted from the square root of the errors. This is 6 standard deviations of
+independent errors, and 3.5 of errors that come in threes."""
 USUAL_RATIO = 0.005
-"""Stable can have too few requests to show its usual errors."""
+"""The error ratio that stable always explains, because it can have too few requests to show its usual errors."""
 USUAL_CHANGE = 0.01
+"""The error ratio of stable can change by this much without explaining further errors of the canary."""
 CHANGE_FACTOR = 2.5
-"""If the error ratio of stable changes by more than the first, the second times the excess is explained too. The
+"""If the error ratio of stable changes by more than ``USUAL_CHANGE``, this multiple of the excess is explained too. The
 windows of the versions differ by up to one scrape, so they contain different parts of an outage."""
 
 
 class _Timing(NamedTuple):
-    """In seconds."""
+    """The windows and delays of the rules, which follow from the scrape interval. All are in seconds."""
 
     scrape: int
 
@@ -61,7 +64,8 @@ class _Timing(NamedTuple):
 
 
 class RuleOptions(NamedTuple):
-    """``kept`` are labels that records and alerts keep from the series, such as that of the cluster."""
+    """The options of generated rules. ``kept`` are labels that records and alerts keep from the series, such as that of
+    the cluster."""
 
     thresholds: RuleThresholds = RuleThresholds()
     kept: tuple[str, ...] = ()
@@ -102,10 +106,12 @@ def rule_groups(
     subject = OneCanary(description, options.kept)
     name = f"pullback-canary-{description.namespace}-{description.name}"
     timing = _Timing(max(INTERVAL, round(description.scrape_seconds) or _UNKNOWN_SCRAPE_SECONDS))
+
     errors = _errors(subject, timing, options.thresholds)
     latency = list(_latency(subject, timing, options.thresholds.latency_ratio, excuses_warm_up=True))
     if latency and bounds_latency:
         latency[-1:] = _bound(subject, latency[-1], 4 * timing.scrape)
+
     parts = {"errors": errors, "latency": latency}
     if description.place == SIDECAR:
         parts["unanswered"] = _unanswered(subject, timing, unanswered.select_callers(description, callers))
@@ -114,7 +120,7 @@ def rule_groups(
 
 
 def build_group(name: str, subject: Subject, scrape_seconds: int) -> dict[str, Any]:
-    """With all records, for the shipped files."""
+    """Builds one group of rules for the shipped files. It keeps all records, and inlines none."""
     timing = _Timing(max(INTERVAL, scrape_seconds))
     thresholds = RuleThresholds()
     latency = _latency(subject, timing, thresholds.latency_ratio, excuses_warm_up=False)
@@ -170,7 +176,7 @@ def _count(subject: Subject, timing: _Timing) -> Iterator[Rule]:
 
 
 def _compare(subject: Subject, timing: _Timing) -> Iterator[Rule]:
-    """The values of stable, under the labels of its canary."""
+    """Yields the records that have the values of stable under the labels of its canary."""
     by = f"by ({subject.workload_keys})"
     is_stable = subject.stable_matcher
     for window in timing.windows:
@@ -196,10 +202,12 @@ def _confirm(subject: Subject, timing: _Timing) -> Iterator[Rule]:
         certain = f"certain_error_ratio:{window}"
         explained = f"explained_error_ratio:{window}"
         yield _record(subject, certain, f"(sqrt({errors} > {CHANCE**2}) - {CHANCE}) ^ 2 / {requests}")
+
         span = _duration(seconds + timing.delays[-1] + timing.scrape)
         change = f"max_over_time({recent}[{span}])\n    - min_over_time({recent}[{span}]) - {USUAL_CHANGE} > 0"
         expression = f"clamp_min({stable}, {USUAL_RATIO}) + {CHANGE_FACTOR} * (\n  {change}\n  or {stable} * 0\n)"
         yield _record(subject, explained, expression)
+
         for delay in timing.delays:
             offset = f" offset {_duration(delay)}" if delay else ""
             term = f"{subject.series(certain)}{offset} > {on} {subject.joined(explained)}"
@@ -222,6 +230,7 @@ def _error_alert(
         f"and {failed} >= {errors}\nand {subject.series('confirmed_errors')}\nand ({failed} / {every})\n"
         f"  - on ({subject.keys}) group_left () {subject.series(f'stable_error_ratio:{window}')} > {difference}"
     )
+
     value = "{{ $value | humanizePercentage }}"
     points = f"{difference * 100:g} percentage points"
     annotations = {
@@ -238,7 +247,8 @@ def _error_alert(
 
 
 def _unanswered(subject: Subject, timing: _Timing, callers: str) -> list[Rule]:
-    """The alert waits for longer than a burst of half a minute stays in its window."""
+    """The records and the alert for requests that get no answer in a mesh. The alert waits for longer than a burst of
+    half a minute stays in its window."""
     window = timing.windows["fast"]
     wait = 3 * timing.scrape + 30
     records, expression = unanswered.compare(subject, callers, _duration(window))
@@ -258,7 +268,8 @@ def _unanswered(subject: Subject, timing: _Timing, callers: str) -> list[Rule]:
 
 
 def _bound(subject: Subject, alert: Rule, pending_seconds: int) -> list[Rule]:
-    """A firing warning pauses the release, and a canary that is only somewhat slower must ship."""
+    """Rewrites the latency alert so that it fires only for a limited time. A firing warning pauses the release, and a
+    canary that is only somewhat slower must ship."""
     slower = subject.series("slower")
     evaluations = (pending_seconds + _PAUSE_SECONDS) // INTERVAL
     expression = f"{slower}\nunless count_over_time({slower}[{_duration(_PAUSE_AGAIN_SECONDS)}]) >= {evaluations}"
@@ -267,12 +278,14 @@ def _bound(subject: Subject, alert: Rule, pending_seconds: int) -> list[Rule]:
 
 
 def _latency(subject: Subject, timing: _Timing, ratio: float, *, excuses_warm_up: bool) -> Iterator[Rule]:
-    """Of successful requests. Errors are often fast and would hide slow responses.
+    """Yields the records and the alert that compare the latency of successful requests. Errors are often fast and would
+    hide slow responses.
 
-    ``excuses_warm_up``: the alert waits for longer than a short warm-up stays in its windows.
+    With ``excuses_warm_up``, the alert waits for longer than a short warm-up stays in its windows.
     """
     if not subject.histogram:
         return
+
     is_milliseconds = subject.histogram_seconds < 1
     unit, least = ("milliseconds", 5) if is_milliseconds else ("seconds", 0.005)
     counter = subject.counters[0]._replace(name=subject.histogram)
@@ -283,6 +296,7 @@ def _latency(subject: Subject, timing: _Timing, ratio: float, *, excuses_warm_up
     is_classic = subject.histogram.endswith("_bucket")
     samples = f"increase({every}[{window}])" if is_classic else f"histogram_count(increase({buckets}[{window}]))"
     yield _record(subject, "latency_samples", _by_revision(subject, "sum", samples))
+
     p95 = f"latency_p95_{unit}"
     stable = f"stable_latency_p95_{unit}"
     ceiling = f"twin_latency_ceiling_{unit}"
@@ -292,6 +306,7 @@ def _latency(subject: Subject, timing: _Timing, ratio: float, *, excuses_warm_up
     # Percentiles of a histogram are estimates, so a difference of less than 5 ms does not count.
     known = subject.series(stable, f'{subject.keys.rpartition(" ")[2]}!=""')
     yield _record(subject, ceiling, f"{known} * {ratio:g}\n  > {known} + {least}\nor {known} + {least}")
+
     value = '{{ printf "%.0f" $value }} ms' if is_milliseconds else "{{ $value | humanizeDuration }}"
     expression = (
         f"{subject.series(p95)}\n> on ({subject.keys}) group_left () {subject.series(ceiling)}\n"
@@ -301,6 +316,7 @@ def _latency(subject: Subject, timing: _Timing, ratio: float, *, excuses_warm_up
         latest = _by_revision(subject, "sum", f"rate({buckets}[{_duration(timing.windows['fast'])}])", "le")
         expression += f"\nand histogram_quantile(0.95, {latest})\n> on ({subject.keys}) group_left () "
         expression += subject.series(ceiling)
+
     annotations = {
         "summary": f"{subject.title} is slower than stable",
         "description": f"The 95th percentile of {subject.revision_title} is {value}, more than {ratio - 1:.0%} "

@@ -21,10 +21,12 @@ from daemon.util.parsing.lenient import at, sequence
 type Labels = Mapping[str, str]
 
 TARGET_LABELS = ("service", "kubernetes_name", "job")
-"""The first of these that a series has can name the Service through which Prometheus has found the pod."""
+"""The labels that can name the Service through which Prometheus has found a pod. The first that a series has counts."""
 _MIN_RESETS = 3
+"""A counter keeps falling only if it has at least this many resets. Restarts of a stable pod cause fewer."""
 _MIN_RESET_SHARE = 0.1
-"""Of the scrapes of a counter. Restarts of a stable pod cause fewer."""
+"""A counter keeps falling only if more than this share of its scrapes show a reset. Restarts of a stable pod cause
+fewer."""
 
 
 def name_monitor(canary: Canary) -> str:
@@ -53,7 +55,8 @@ def find_only_service(canary: Canary, series: Sequence[Labels], scrape_configs: 
 
 
 def _is_pushed(series: Labels) -> bool:
-    """With OTLP, ``job`` is the ``service.name`` that each pod sends, and only OpenTelemetry's labels name the pod."""
+    """Whether a pod has pushed this series with OTLP. Then ``job`` is the ``service.name`` that each pod sends, and
+    only OpenTelemetry's labels name the pod."""
     has_scraped_service = "service" in series or "kubernetes_name" in series
     return not has_scraped_service and ("k8s_pod_name" in series or "k8s.pod.name" in series)
 

@@ -16,27 +16,28 @@ from daemon.monitoring.request_metrics.families import Family
 
 HASH_LABEL = "rollouts_pod_template_hash"
 HASH_PATTERN = "[a-hj-np-tv-z0-9]{5,10}"
+"""Matches the hash of the pod template, which Kubernetes adds to the name of a workload in the name of a pod."""
 SUFFIX_PATTERN = "[a-z0-9]{5}"
-"""The parts that Kubernetes adds to the name of a workload."""
+"""Matches the random suffix with which Kubernetes ends the name of a pod."""
 CLUSTER_LABELS = ("cluster", "cluster_id", "cluster_name", "k8s_cluster", "k8s_cluster_name", "kubernetes_cluster")
 USUAL_PATHS = "metrics|health[yz]?|readyz?|livez"
-"""Of probes and metrics."""
+"""Matches the usual paths of probes and metrics, without their slashes."""
 _MAX_POD_PREFIX = 58
 """Kubernetes truncates the name of a pod to this length before it adds the suffix."""
 
 
 class Counted(NamedTuple):
-    """One counter. ``users`` are the PromQL matchers of the requests of users. A request has not failed if it has one
-    of the further matchers in ``successes``."""
+    """One counter of requests. ``users`` are the PromQL matchers of the requests of users. A request has not failed if
+    it has one of the further matchers in ``successes``."""
 
     name: str
     users: str
     successes: tuple[str, ...]
     is_native: bool = False
-    """It is a native histogram."""
+    """Whether the counter is a native histogram."""
 
     def to_number(self, expression: str) -> str:
-        """The number of requests in an expression of its series."""
+        """PromQL for the number of requests in an expression of this counter's series."""
         return f"histogram_count({expression})" if self.is_native else expression
 
 
@@ -68,14 +69,15 @@ PLACES = (
     Place("destination_service_namespace", "destination_service_name", Naming.SERVICE, "source"),
     SIDECAR._replace(reporter="source"),
 )
-"""In the order of preference. The last two are the counters of Istio gateways, for pods without a sidecar."""
+"""The places that Pullback looks for, in the order of preference. The last two are the counters of Istio gateways, for
+pods without a sidecar."""
 DOTTED_POD = Place("k8s.namespace.name", "k8s.pod.name", Naming.POD)
-"""Of OpenTelemetry. Prometheus 2 rejects a query with these labels."""
+"""The labels of OpenTelemetry with their dots. Prometheus 2 rejects a query with these labels."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class RequestDescription:
-    """It is valid for all revisions of the canary ``name``.
+    """How Prometheus counts the requests of the canary ``name``. The description is valid for all its revisions.
 
     ``canary`` and ``stable`` are regular expressions for the label of ``place``. They are equal for a Rollout. Its
     versions differ in ``revision_label``: the pod hash, the name of the pod, or else the version.
@@ -92,7 +94,7 @@ class RequestDescription:
     """The buckets, or the native histogram, of the first counter's requests. Empty if there are none."""
     histogram_seconds: float = 1.0
     scrape_seconds: float = 0.0
-    """0 if it is unknown."""
+    """The scrape interval, or 0 if it is unknown."""
 
     def select_both(self) -> str:
         """The matchers of both versions."""
@@ -130,7 +132,8 @@ class DescribedSource(ChartSource):
 
 
 def select_sources(description: RequestDescription, canary: Canary, versions: Sequence[str]) -> ComparedVersions | None:
-    """``versions`` are the version labels of canary and stable. None if no label identifies one of them."""
+    """Returns the sources for the charts of canary and stable, or None if no label identifies one of them. ``versions``
+    are the version labels of both."""
     new, old = (description.select(canary, stable=bool(side), version=one) for side, one in enumerate(versions))
     if new is None or old is None:
         return None
@@ -144,7 +147,8 @@ def select_place(place: Place, namespace: str, names: str) -> str:
 
 
 def find_names(canary: Canary, naming: Naming) -> tuple[str, str] | None:
-    """Regular expressions for the canary and for stable. None if they have no such names."""
+    """Regular expressions for the names of the pods, workloads or Services of the canary and of stable. None if they
+    have no such names."""
     if naming is Naming.SERVICE:
         new = canary.canary_service
         old = canary.stable_service
@@ -158,7 +162,8 @@ def find_names(canary: Canary, naming: Naming) -> tuple[str, str] | None:
 
 
 def is_rollout(canary: Canary) -> bool:
-    """Both versions of a Rollout have the same workload, even if a Deployment holds its pod template."""
+    """Whether the canary belongs to a Rollout. Both versions then have the same workload, even if a Deployment holds
+    the pod template."""
     return canary.object_kind.kind == "Rollout" or canary.workload_kind == "Rollout"
 
 
@@ -177,6 +182,7 @@ def describe_counter(
         present.discard("endpoint")  # it names the scraped port
     only = match(family.only[0], f"{escape(family.only[1])}.*") if family.only[0] not in {"", "reporter"} else ""
     users = join(only, *_ignore_monitoring(present, probe_paths))
+
     is_grpc = any(families.has_grpc_codes(family, one) for one in series)
     # The few labels of a proxy's status can appear later, for example with the first gRPC call.
     labels = [label for label in family.status if label in present or family in families.PROXY_FAMILIES]
@@ -186,18 +192,21 @@ def describe_counter(
     }
     if family == families.LINKERD and "classification" in present:
         failures["grpc_status"] = failures["grpc_status"].removeprefix(families.UNCLEAR_PATTERN)
+
     good = join(*(match(label, pattern, negated=True) for label, pattern in failures.items()))
     successes: tuple[str, ...] = (good,)
     if families.ERROR_TYPE in present or "http_response_status_code" in present:
         rejected = (join(good, match(one, ".+")) if is_grpc else match(one, "4..") for one in labels)
         successes = (join(good, match_exactly(families.ERROR_TYPE, "")), *rejected)
+
     exceptions = (Counted(family.exceptions, "", ()),) if family.exceptions else ()
     routes = _select_linkerd_routes(series, probe_paths) if "route_name" in present else ("",)
     return *(Counted(family.counter, join(users, one), successes) for one in routes), *exceptions
 
 
 def _select_linkerd_routes(series: Sequence[Mapping[str, str]], probe_paths: Collection[str]) -> tuple[str, ...]:
-    """Each GET of the path of a probe has the route ``probe``, also that of a user. The kubelet is outside the mesh."""
+    """The alternative matchers that leave out probes in the series of Linkerd. Each GET of the path of a probe has the
+    route ``probe``, also that of a user. The kubelet is outside the mesh."""
     others = match("route_name", "probe", negated=True)
     if any(one.get("route_name") == "probe" and one.get("tls") == "true" for one in series):
         return others, 'route_name="probe", tls="true"'

@@ -48,7 +48,8 @@ def discovery_queries(canary: Canary, custom: Sequence[Family] = ()) -> list[str
 
 
 def exact_queries(canary: Canary, custom: Sequence[Family] = ()) -> list[str]:
-    """The same for Google's Managed Service for Prometheus, which accepts no regular expression for a name."""
+    """Instant queries for ``describe_series`` that name each metric exactly. Google's Managed Service for Prometheus
+    accepts no regular expression for a name."""
     known = (*custom, *families.FAMILIES)
     parts = []
     for place, matchers in _select_places(canary, PLACES):
@@ -60,7 +61,7 @@ def exact_queries(canary: Canary, custom: Sequence[Family] = ()) -> list[str]:
 
 
 def quoted_queries(canary: Canary, custom: Sequence[Family] = ()) -> list[str]:
-    """The same for pods that only labels with dots name."""
+    """Instant queries for ``describe_series`` about pods that only labels with dots name."""
     known = (*custom, *families.FAMILIES)
     return [_select_other_spellings(*one, known) for one in _select_places(canary, (DOTTED_POD,))]
 
@@ -72,7 +73,7 @@ def _select_places(canary: Canary, places: Iterable[Place]) -> Iterable[tuple[Pl
 
 
 def _pick_pods(series: str, place: Place, known: Sequence[Family]) -> str:
-    """One pod stands for all that have the same labels."""
+    """PromQL that keeps the series of one pod for all pods that have the same labels."""
     kept = {"__name__", NAME_LABEL, "reporter", "route_name", "target_addr", "exported_endpoint", "tls", HASH_LABEL}
     kept |= {*blind_spots.TARGET_LABELS, families.ERROR_TYPE, *_VERSION_LABELS, *families.PATH_LABELS}
     kept |= {label for one in known for label in (*one.status, one.only[0])}
@@ -81,7 +82,8 @@ def _pick_pods(series: str, place: Place, known: Sequence[Family]) -> str:
 
 
 def _select_other_spellings(place: Place, matchers: str, known: Sequence[Family]) -> str:
-    """Native histograms, and names with dots. A summary has the name of a native histogram too."""
+    """PromQL for native histograms, and for metrics whose names have dots. It leaves out summaries, which have the name
+    of a native histogram too."""
     names = {one.histogram.removesuffix("_bucket") for one in known if one.histogram}
     custom = _metric_names(one for one in known if one not in families.FAMILIES) - {families.GRPC_WITHOUT_STATUS}
     names |= {one.replace("_", "[.]", 1).replace("_", ".") for one in custom if "_" in one}
@@ -92,7 +94,8 @@ def _select_other_spellings(place: Place, matchers: str, known: Sequence[Family]
 
 
 def _mark(place: Place, series: str, selector: str) -> str:
-    """Adds the scrape interval. ``or`` ignores the names of metrics, so each place gets a mark."""
+    """PromQL for the series and their scrape interval, with a label for their place. Each place needs this mark,
+    because ``or`` ignores the names of metrics."""
     scrape = f'label_replace({select_scrape_seconds(selector)}, "{NAME_LABEL}", "{_SCRAPE_SECONDS}", "", "")'
     return f'label_replace({series} or {scrape}, "{_PLACE}", "{_ALL_PLACES.index(place)}", "", "")'
 
@@ -110,21 +113,24 @@ def has_requests(series: Sequence[Series]) -> bool:
 
 
 def add_up(text: str, counter: str) -> float:
-    """All series of a counter in the metrics of one pod."""
+    """The sum of all series of a counter in the metrics of one pod."""
     return sum(value for _, value in parse_series(text, {counter}))
 
 
 def describe_series(
     canary: Canary, series: Sequence[Series], *, probe_paths: Collection[str] = (), custom: Sequence[Family] = ()
 ) -> RequestDescription:
-    """``series`` answer ``discovery_queries``. Raises Rejected with the reason why they do not describe it."""
+    """Describes the requests of a canary by ``series``, which answer ``discovery_queries``. Raises Rejected with the
+    reason why they do not describe the requests."""
     spellings = Spellings(series, _metric_names((*custom, *families.FAMILIES)))
     series = spellings.series
     scrapes = {labels.get(_PLACE): value for labels, value in series if labels.get("__name__") == _SCRAPE_SECONDS}
+
     problem = None
     if not find_names(canary, Naming.SERVICE) and blind_spots.bypasses_waypoint(canary, [one for one, _ in series]):
         # With a Service for each version, the rules about gateways count the other requests.
         series = [one for one in series if one[0].get("reporter") != "waypoint"]
+
     for number, place in enumerate(_ALL_PLACES):
         names = find_names(canary, place.naming)
         scrape = scrapes.get(str(number), 0.0)
@@ -138,6 +144,7 @@ def describe_series(
                 return spellings.restore(found)
         except errors.Rejected as error:
             problem = problem or error
+
     raise problem or errors.Rejected(
         f"Prometheus has no known metric of requests for the pods of {canary.ref}; if they have their own, name it in "
         "detection.metrics"
@@ -152,7 +159,7 @@ def describe_pod_metrics(
     probe_paths: Collection[str] = (),
     custom: Sequence[Family] = (),
 ) -> RequestDescription:
-    """What Prometheus will have once a ServiceMonitor or PodMonitor scrapes a pod that answers with ``text``.
+    """Describes what Prometheus will have once a ServiceMonitor or PodMonitor scrapes a pod that answers with ``text``.
 
     Raises Rejected, as ``describe_series`` does.
     """
@@ -160,6 +167,7 @@ def describe_pod_metrics(
     of_sidecar = [one for one in series if one[0].get("reporter") == "destination"]
     place = SIDECAR if of_sidecar else SCRAPED_POD
     own = [({**labels, "pod": "scraped"}, value) for labels, value in of_sidecar or series]
+
     found = find_names(canary, place.naming) and _describe(
         canary, place, series=own, probe_paths=probe_paths, custom=custom, scrape_seconds=scrape_seconds
     )
@@ -181,7 +189,8 @@ def _metric_names(known: Iterable[Family]) -> set[str]:
 
 
 def parse_series(text: str, names: Collection[str]) -> Iterable[Series]:
-    """Those with these ``names`` in the metrics of a pod, with the labels that a ServiceMonitor would give them."""
+    """Yields the series with these ``names`` in the metrics of a pod, with the labels that a ServiceMonitor would give
+    them."""
     for line in escape_exposition(text.removeprefix("\ufeff")).split("\n"):
         found = _SAMPLE.match(line) if len(line) <= _MAX_LINE_LENGTH else None
         if found is None or found[1] not in names:
@@ -215,6 +224,7 @@ def _describe(
     names = find_names(canary, place.naming)
     if not chosen or names is None:
         return None
+
     by_family = {one: [labels for labels, _ in _select(series, one)] for one in chosen}
     first = chosen[0]
     has_histogram = any(labels.get("__name__") == first.histogram for labels, _ in series)
@@ -241,7 +251,8 @@ def _select(series: Sequence[Series], family: Family) -> list[Series]:
 
 
 def _choose_families(series: Sequence[Series], place: Place, custom: Sequence[Family]) -> list[Family]:
-    """As the detection chooses: the user's metric, else that of a proxy, else those of HTTP and gRPC."""
+    """Chooses the metrics of requests as the detection does: the user's metric, else that of a proxy, else those of
+    HTTP and gRPC."""
     if place.reporter:
         return _choose_first(series, (families.ISTIO,))
     proxies = [one for one in families.PROXY_FAMILIES if one is not families.ISTIO]
@@ -260,7 +271,8 @@ def _choose_families(series: Sequence[Series], place: Place, custom: Sequence[Fa
 
 
 def _choose_first(series: Sequence[Series], group: Sequence[Family]) -> list[Family]:
-    """Prefers a family that has counted requests of users."""
+    """Returns a list with at most one family of the group that has series. It prefers one that has counted requests of
+    users."""
     unused: list[Family] = []
     problem = None
     for family in group:
@@ -279,13 +291,14 @@ def _choose_first(series: Sequence[Series], group: Sequence[Family]) -> list[Fam
 
 
 def _without_port_name(labels: Mapping[str, str]) -> Mapping[str, str]:
-    """A ServiceMonitor puts the name of the port into the label ``endpoint``."""
+    """The labels with only the pod's own value in ``endpoint``. A ServiceMonitor puts the name of the port into that
+    label."""
     own = labels.get("exported_endpoint") or labels.get("endpoint", "")
     return {**labels, "endpoint": own if "exported_endpoint" in labels or "/" in own else ""}
 
 
 def _find_revision_label(series: Sequence[Mapping[str, str]], place: Place) -> str:
-    """What tells the versions of one workload apart. Raises Rejected if nothing does."""
+    """The label that tells the versions of one workload apart. Raises Rejected if none does."""
     labels = [HASH_LABEL]
     if place.naming is Naming.POD:
         labels.append(place.label)

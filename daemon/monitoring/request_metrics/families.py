@@ -17,7 +17,7 @@ class Family(NamedTuple):
     status: tuple[str, ...]
     seconds: float = 1.0
     only: tuple[str, str] = ("", "")
-    """A label and the beginning of its value. Other series count other requests."""
+    """A label and the beginning of its value, which select the series that count. Other series count other requests."""
     exceptions: str = ""
     """A counter of failed requests that ``counter`` leaves out."""
 
@@ -29,7 +29,8 @@ STATUS_LABELS = (
 
 
 def build_family(counter: str, status_label: str = "", histogram: str = "") -> Family:
-    """A counter whose name ends with ``_count`` belongs to a histogram. The name of a histogram tells its unit."""
+    """Builds a family from the names of its metrics. A counter whose name ends with ``_count`` belongs to a histogram.
+    The name of a histogram tells its unit."""
     counter, status_label, histogram = (one.replace(".", "_") for one in (counter, status_label, histogram))
     name = histogram.removesuffix("_bucket") or (counter.removesuffix("_count") if counter.endswith("_count") else "")
     seconds = 0.001 if name.endswith(("_milliseconds", "_ms")) else 1.0
@@ -53,7 +54,7 @@ LINKERD = Family(
     only=("direction", "inbound"),
 )
 LINKERD_REQUESTS = "request_total"
-"""Counts a request when it begins. It is the only count of one whose client gives up."""
+"""The counter in which Linkerd counts a request when it begins. It is the only count of one whose client gives up."""
 PROXY_FAMILIES = (
     ISTIO,
     LINKERD,
@@ -101,7 +102,8 @@ GRPC_FAMILIES = (
     build_family("rpc_server_duration_milliseconds_count"),
 )
 FAMILIES = (*PROXY_FAMILIES, *HTTP_FAMILIES, *GRPC_FAMILIES)
-"""In each group, the first family that a pod has is used: the others can count the same requests again."""
+"""All known metrics of requests, in three groups. In each group, the first family that a pod has is used: the others
+can count the same requests again."""
 _OPENTELEMETRY = ("http.server.request.duration", "http.server.duration", "rpc.server.call.duration")
 
 IN_PROGRESS = (
@@ -120,20 +122,20 @@ AWAITED = {
 }
 """By the name of a gauge, the counters that its exporters create only when the first request completes."""
 GRPC_WITHOUT_STATUS = "grpc_requests_received_total"
-"""Of ASP.NET, whose HTTP metrics count each gRPC call with the status 200."""
+"""The counter of gRPC calls in ASP.NET, whose HTTP metrics count each gRPC call with the status 200."""
 HIDDEN_GRPC_STATUS = (
     "its metrics count gRPC calls by their HTTP status, which is 200 even if a call fails; export a metric with the "
     "gRPC code, such as grpc_server_handled_total"
 )
 SEVERAL_WORKERS = "several workers behind one port"
-"""In each text about a pod whose workers have separate counters."""
+"""The phrase that is in each text about a pod whose workers have separate counters."""
 _WORKERS_REMEDIES = {
     ("flask_",): "set PROMETHEUS_MULTIPROC_DIR and use GunicornInternalPrometheusMetrics of prometheus-flask-exporter",
     ("django_", "starlette_"): "set PROMETHEUS_MULTIPROC_DIR to an empty directory",
     ("rails_",): "use the DirectFileStore of prometheus-client",
     ("http_server_duration", "http_server_request_duration"): "run one worker per pod, as OpenTelemetry needs it",
 }
-"""By the beginnings of the names of counters."""
+"""How to add up the requests of all workers, by the beginnings of the names of counters."""
 _COMMON_WORKERS_REMEDY = (
     "use the multiprocess mode in Python (PROMETHEUS_MULTIPROC_DIR), the AggregatorRegistry of prom-client in Node.js, "
     "or one worker per pod"
@@ -156,7 +158,7 @@ def select_any_counter(custom: Collection[Family] = ()) -> str:
 
 
 class Outcome(enum.IntEnum):
-    """If several labels have a status, the highest outcome counts."""
+    """The result of a request, as its status shows it. If several labels have a status, the highest outcome counts."""
 
     SUCCEEDED = 0
     UNKNOWN = 1
@@ -177,7 +179,7 @@ _GRPC = {
 }  # fmt: skip
 _HTTP_CODE = re.compile(r"[1-5](?:\d\d|xx)?|0")
 _HTTP_CLASSES = {"0": Outcome.FAILED, "4": Outcome.REJECTED, "5": Outcome.FAILED}
-"""Proxies report the code 0 for a request without any answer."""
+"""The outcome by the first digit of an HTTP status. Proxies report the code 0 for a request without any answer."""
 _WORDS = {
     **{name: outcome for name, outcome in _GRPC.items() if name.isalpha() and name != "unknown"},
     **{
@@ -197,7 +199,7 @@ UNCLEAR_PATTERN = "2|"
 
 
 def find_outcome(labels: Mapping[str, str], names: tuple[str, ...], *, is_grpc: bool = False) -> Outcome:
-    """``names`` are the labels that can have the status."""
+    """The outcome of the requests of a series. ``names`` are the labels that can have the status."""
     if _has_disconnected(labels):
         return Outcome.REJECTED
     if is_unclear(labels):
@@ -209,7 +211,8 @@ def find_outcome(labels: Mapping[str, str], names: tuple[str, ...], *, is_grpc: 
 
 
 def has_grpc_codes(family: Family, labels: Mapping[str, str]) -> bool:
-    """In a metric that is not known to count HTTP requests, the numbers up to 16 are gRPC codes: 0 is a success."""
+    """Whether the status of a series is a gRPC code. In a metric that is not known to count HTTP requests, the numbers
+    up to 16 are gRPC codes: 0 is a success."""
     if "grpc" in family.counter or "http" in family.counter or family in FAMILIES:
         return "grpc" in family.counter or family in GRPC_FAMILIES
     return any(
@@ -238,8 +241,8 @@ def is_abandoned(labels: Mapping[str, str], names: tuple[str, ...]) -> bool:
 
 
 def _has_disconnected(labels: Mapping[str, str]) -> bool:
-    """Quarkus and Istio have no status 499. Istio sets the flag DC on a request, or on a gRPC stream, that has no
-    status yet."""
+    """Whether the client has disconnected, in the series of Quarkus or Istio, which have no status 499. Istio sets the
+    flag DC on a request, or on a gRPC stream, that has no status yet."""
     if (labels.get("status"), labels.get("outcome")) == ("RESET", "CLIENT_ERROR"):
         return True
     has_no_status = labels.get("response_code") == "0" or labels.get("grpc_response_status") == "2"
@@ -276,7 +279,8 @@ def failure_pattern(label: str, values: Collection[str], *, is_grpc: bool) -> st
 
 
 def _normalise(status: str) -> str:
-    """Also StatusCode.DEADLINE_EXCEEDED and "Not Found"."""
+    """Reduces a status to one word in lower case, also one such as ``StatusCode.DEADLINE_EXCEEDED`` or ``Not
+    Found``."""
     return status.removesuffix(".0").rpartition(".")[2].lower().replace("_", "").replace(" ", "")
 
 
@@ -306,8 +310,8 @@ _PROBE_WORD = re.compile(
 )
 LINKERD_PORT = 4191
 LINKERD_ADMIN = re.compile(rf".*:{LINKERD_PORT}|(0\.0\.0\.0|\[::\]):[0-9]+")
-"""The ``target_addr`` of requests to the proxy itself. On any port, it is the address on which the proxy listens. Those
-to the application have the address of the pod."""
+"""Matches the ``target_addr`` of requests to Linkerd's proxy itself. On any port, that is the address on which the
+proxy listens. Requests to the application have the address of the pod."""
 
 
 def is_only_for_monitoring(path: str) -> bool:

@@ -27,16 +27,17 @@ from daemon.monitoring.request_metrics.rule_subjects import replace_labels
 
 _PREFIX = "pullback:canary_gateway_"
 REQUESTS = f"{_PREFIX}requests"
-"""Each group of these rules has this record."""
+"""The name of the record of requests, which each group of rules about gateways has."""
 _WINDOWS = {"slow": 4, "long": 12}
-"""In scrapes."""
+"""The length of each window, in scrapes."""
 _BURST = 2.5
 """The failures of the worst scrape are subtracted this many times. At 15 s, that covers a burst of half a minute."""
 _MIN_ERRORS = 5
 
 
 def leave_unanswered(description: RequestDescription) -> RequestDescription:
-    """For a description by the counters of Istio's gateway: the failures of a burst are left to these rules."""
+    """Removes the requests without an answer from a description by the counters of Istio's gateway. The failures of a
+    burst are left to the rules about gateways."""
     answered = match("response_code", "0|502|503|504", negated=True)
     counters = tuple(one._replace(users=join(one.users, answered)) for one in description.counters)
     return dataclasses.replace(description, counters=counters)
@@ -66,7 +67,8 @@ def share(
 
 
 class GatewayRules:
-    """Each count is that of the last scrape interval."""
+    """Builds the rules of one canary from the counters of its gateways. Each recorded count is that of the last scrape
+    interval."""
 
     def __init__(
         self,
@@ -104,7 +106,7 @@ class GatewayRules:
             yield f"lasting_errors:{window}", f"{self._total('errors', window)}\n- {_BURST} * {worst}"
 
     def _count(self, statuses: Callable[[GatewayMetric], Sequence[str]]) -> Iterator[str]:
-        """For each version."""
+        """Yields PromQL that counts the requests with these statuses, for the canary and then for stable."""
         for track in ("canary", "stable"):
             terms = [
                 *self._count_forms(gateway, status, stable=track == "stable")
@@ -119,7 +121,8 @@ class GatewayRules:
                 yield f"sum by ({self._keys}, track) ({replace_labels(counted, changes)})"
 
     def _count_forms(self, gateway: GatewaySeries, status: str, *, stable: bool) -> Iterator[str]:
-        """A new series counts with its whole value if its gateway was scraped before, which those of stable show."""
+        """Yields PromQL for the requests of the last scrape interval, for each form of the labels. A new series counts
+        with its whole value if its gateway was scraped before, which the series of stable show."""
         offset = f"offset {self._scrape}s"
         selectors = gateway.select(stable=stable, further=status)
         of_stable = itertools.cycle(gateway.select(stable=True))
@@ -142,6 +145,7 @@ class GatewayRules:
             f"    + {change}"
             for window in _WINDOWS
         )
+
         canary, stable = (self._ratio("errors", track, "slow") for track in ("canary", "stable"))
         value = "{{ $value | humanizePercentage }}"
         points = f"{self._difference * 100:g} percentage points"
@@ -175,7 +179,8 @@ class GatewayRules:
         return f"{aggregation}_over_time({self._series(record, track)}[{_WINDOWS[window] * self._scrape - 1}s])"
 
     def _total(self, record: str, window: str) -> str:
-        """Of the canary. Several evaluations count the same scrape if scrapes are rare."""
+        """PromQL for the canary's total of a record in the window. It is scaled, because several evaluations count the
+        same scrape if scrapes are rare."""
         return f"{self._over('sum', record, 'canary', window)} * {INTERVAL / self._scrape:g}"
 
     def _ratio(self, record: str, track: str, window: str) -> str:

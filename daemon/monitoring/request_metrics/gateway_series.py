@@ -11,7 +11,7 @@ from daemon.monitoring.request_metrics.description import escape, join, match, m
 
 _GRPC_FAILURES = families.failure_pattern("grpc", (), is_grpc=True)
 SERVICE_LABELS = frozenset({"service", "exported_service", "canary", "envoy_cluster_name"})
-"""These name a Service in the metrics of all gateways but Istio's."""
+"""The labels that name a Service in the metrics of all gateways but Istio's."""
 ENVOY_COUNTERS = "envoy_cluster_(.+_rule_[0-9]+_backend_[0-9]+_)?upstream_rq"
 """Matches all names of the counter of Envoy Gateway, see ``_select_envoy``."""
 
@@ -25,7 +25,7 @@ class Version(NamedTuple):
     ports: Collection[str] = ()
     clusters: Collection[str] = ()
     ingress_backends: Collection[str] = ()
-    """See ``traefik_ingresses``."""
+    """The names that Traefik gives this version as a backend of Ingresses. See ``traefik_ingresses``."""
 
 
 class Form(NamedTuple):
@@ -39,8 +39,11 @@ class Form(NamedTuple):
 
 
 class GatewayMetric(NamedTuple):
-    """``select`` gives the forms of a version. A request has
-    failed if it has one of the matchers ``failed``. Its client has given up if it has one of ``abandoned``."""
+    """The counter of requests of one kind of gateway. ``select`` gives the forms of a version.
+
+    A request has failed if it has one of the matchers ``failed``. Its client has given up if it has one of
+    ``abandoned``.
+    """
 
     counter: str
     select: Callable[[Version], Sequence[Form]]
@@ -50,7 +53,8 @@ class GatewayMetric(NamedTuple):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class GatewaySeries:
-    """Only pods of the namespaces ``reporters`` count, because a pod can report any labels (invariant 11)."""
+    """The series in which one gateway counts the requests of canary and stable. Only pods of the namespaces
+    ``reporters`` count, because a pod can report any labels (invariant 11)."""
 
     metric: GatewayMetric
     canary: Version
@@ -83,7 +87,7 @@ def _name_port(version: Version) -> str:
 
 
 def _select_traefik(version: Version) -> list[Form]:
-    """A ServiceMonitor renames the label ``service``."""
+    """The forms of a version in the metrics of Traefik. There are two, because a ServiceMonitor renames ``service``."""
     owners = _any_of({version.namespace, *(one.split("/")[1] for one in version.clusters)})
     route = f"((http|grpc)route-({owners})-.+-[0-9a-f]{{20}}-svc-)?"
     # The second alternative of both parts is for safeNaming. A second whole name would make the rules too long.
@@ -96,7 +100,8 @@ def _select_traefik(version: Version) -> list[Form]:
 
 
 def _select_nginx(version: Version) -> list[Form]:
-    """``service`` is that of the main Ingress for both versions. Monitors rename ``namespace`` and ``service``."""
+    """The forms of a version in the metrics of ingress-nginx. The label ``service`` is that of the main Ingress for
+    both versions. Monitors rename ``namespace`` and ``service``."""
 
     def select(label: str, namespace: str) -> Form:
         if version.is_stable:
@@ -108,7 +113,8 @@ def _select_nginx(version: Version) -> list[Form]:
 
 
 def _select_istio(version: Version) -> list[Form]:
-    """If a request finds no pod, only the host can name the namespace."""
+    """The form of a version in the metrics of Istio. If a request finds no pod, only the host can name the
+    namespace."""
     host = match("destination_service", f"|[^.]+[.]{version.namespace}[.]svc.*")
     namespace = join(match("destination_service_namespace", f"{version.namespace}|unknown"), host)
     return [Form("destination_service_name", _any_of(version.services), join('reporter="source"', namespace))]
@@ -120,7 +126,8 @@ def name_envoy_clusters(version: Version) -> str:
 
 
 def _select_envoy(version: Version) -> list[Form]:
-    """Envoy ends the label at the first dot of a route's name, and puts the rest into the name of the metric.
+    """The forms of a version in the metrics of Envoy Gateway. Envoy ends the label at the first dot of a route's name,
+    and puts the rest into the name of the metric.
 
     Each pattern also has the Services, by which the check of the protection knows whose series a rule reads.
     """

@@ -21,22 +21,24 @@ _NOT_SERVED = frozenset({
     "client", "clients", "httpclient", "outgoing", "outbound", "egress", "upstream", "downstream", "external", "remote",
     "dependency", "fetch", "sent", "call", "calls", "sdk", "exporter", "promhttp", "error", "errors", "failed",
 })  # fmt: skip
-"""Words in a name. A counter of errors lacks the successes."""
+"""Words in the name of a counter that rule it out: it counts outgoing calls or scrapes, or only errors, and so lacks
+the successes."""
 _PEER_LABEL = re.compile("peer|target|upstream|remote|destination|dependency|client_?name|server_address|backend")
 _SERVER_LABELS = frozenset({"route", "http_route", "handler", "url_rule", "view", "controller"})
-"""Only a server knows these of a request."""
+"""The labels of a request that only its server knows."""
 
 
 class OwnCounter(NamedTuple):
     name: str
     status_label: str
     histogram: str
-    """Empty if the name tells it, or if there is none."""
+    """The histogram of the durations. Empty if the name of the counter tells it, or if there is none."""
     is_certain: bool
 
 
 def find(text: str, own_paths: Collection[str]) -> OwnCounter | None:
-    """The best one. ``own_paths`` are those that the pod is known to serve, such as that of its readiness probe."""
+    """Returns the best counter of served requests in a page of metrics, or None. ``own_paths`` are those that the pod
+    is known to serve, such as that of its readiness probe."""
     by_name = defaultdict[str, list[Mapping[str, str]]](list)
     for labels, _ in discovery.parse_series(text, set(_COUNTER.findall(text))):
         by_name[labels["__name__"]].append(labels)
@@ -62,7 +64,8 @@ def _describe(
 
 
 def _has_statuses(label: str, series: Sequence[Mapping[str, str]]) -> bool:
-    """A client also reports calls without an answer, such as ``<error>``."""
+    """Whether this label has an HTTP status in every series. A client also reports calls without an answer, such as
+    ``<error>``."""
     return bool(_STATUS_LABEL.search(label)) and all(_HTTP_STATUS.fullmatch(one.get(label, "")) for one in series)
 
 
@@ -71,7 +74,8 @@ def _names_other_side(labels: Mapping[str, str]) -> bool:
 
 
 def _find_histogram(counter: str, names: Collection[str]) -> str:
-    """Such as ``shop_request_duration_seconds`` for ``shop_requests_total``."""
+    """The histogram that belongs to a counter, such as ``shop_request_duration_seconds`` for ``shop_requests_total``.
+    Empty if there is none."""
     stem = counter.removesuffix("_total").removesuffix("s")
     pattern = re.compile(rf"{re.escape(stem)}s?(_duration|_latency)?_(seconds|milliseconds|ms)_count")
     return next((name.removesuffix("_count") for name in sorted(names) if pattern.fullmatch(name)), "")

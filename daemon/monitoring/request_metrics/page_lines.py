@@ -14,18 +14,19 @@ from daemon.monitoring.request_metrics import families, spellings
 from daemon.util import errors
 
 MAX_PAGE_BYTES = 512 * 1024 * 1024
-"""After decompression. It ends a page without an end. The 20,000 series that ingress-nginx may have just fit."""
+"""The limit for a page of metrics after decompression, so that an endless page ends. The 20,000 series that
+ingress-nginx may have just fit."""
 _BLOCK_BYTES = 64 * 1024
-"""A search of a block takes about 0.1 ms."""
+"""The size of a block of lines. A search of one block takes about 0.1 ms."""
 _SUFFIX = re.compile("_(?:bucket|count|sum|total)$")
 _LINKERD = f"{families.LINKERD_REQUESTS}|{families.LINKERD.counter}|response_latency_ms_[a-z]+"
 _NOT_OUTBOUND = rf'(?!(?:{_LINKERD})\{{direction="outbound")'
-"""A sidecar of Linkerd also has each call that its pod makes, under the same names."""
+"""Skips the lines about outgoing calls, which a sidecar of Linkerd has under the same names as served requests."""
 _FINITE_BUCKET = re.compile(r'\n[\w:]++(?<=_bucket)\{(?!.*le="\+Inf").*+')
 
 
 class Blocks:
-    """Of one page. ``source`` is its name in errors."""
+    """Cuts one page of metrics into blocks of whole lines. ``source`` is the name of the page in errors."""
 
     def __init__(self, source: str, max_bytes: int = MAX_PAGE_BYTES) -> None:
         self._source = source
@@ -35,7 +36,8 @@ class Blocks:
         """The bytes that have arrived."""
 
     def cut(self, chunk: bytes) -> Iterator[str]:
-        """An empty ``chunk`` ends the page. Raises Unreadable if the page is too large."""
+        """Yields the blocks that this chunk completes. An empty ``chunk`` ends the page. Raises Unreadable if the page
+        is too large."""
         self.size += len(chunk)
         if self.size > self._max_bytes:
             raise errors.Unreadable(f"{self._source}: more than {self._max_bytes >> 20} MiB of metrics")
@@ -49,12 +51,13 @@ class Blocks:
 
 
 def _without_mark(block: bytes) -> bytes:
-    """Some exporters for .NET begin with a byte order mark."""
+    """Removes the byte order mark with which some exporters for .NET begin a page."""
     return b"\n" + block[1 + len(codecs.BOM_UTF8) :] if block.startswith(codecs.BOM_UTF8, 1) else block
 
 
 def find_runs(block: str, names: frozenset[str]) -> Iterator[tuple[str, str]]:
-    """The name and the text of consecutive series of one metric. A line ``# TYPE`` is a run of its own.
+    """Yields the name and the text of each run: the consecutive series of one metric. A line ``# TYPE`` is a run of its
+    own.
 
     The result has the metrics with these ``names``, and others that begin alike.
     """
@@ -63,7 +66,8 @@ def find_runs(block: str, names: frozenset[str]) -> Iterator[tuple[str, str]]:
 
 
 def select_totals(block: str, names: frozenset[str]) -> str:
-    """The lines of ``find_runs``. Of the buckets of a histogram, only the last one stays."""
+    """The lines of the metrics with these ``names``, as ``find_runs`` finds them. Of the buckets of a histogram, only
+    the last one stays."""
     return _FINITE_BUCKET.sub("", "".join(lines for _, lines in find_runs(block, names)))
 
 

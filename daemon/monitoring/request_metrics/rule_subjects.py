@@ -25,10 +25,11 @@ _TWINS = ".+-(primary|stable)"
 
 
 class Subject(abc.ABC):
-    """A canary and its stable version are compared on the labels ``keys``. ``revision_keys`` tell revisions apart."""
+    """The canaries that a group of alert rules is about. A canary and its stable version are compared on the labels
+    ``keys``. ``revision_keys`` tell revisions apart."""
 
     prefix: str
-    """Of the names of records."""
+    """The beginning of the names of the records."""
     counters: Sequence[Counted]
     matchers: str
     histogram: str
@@ -38,9 +39,9 @@ class Subject(abc.ABC):
     workload_keys: str
     """The labels of all revisions of one workload."""
     stable_matcher: str
-    """Selects the records of stable. Empty if no name tells the versions apart."""
+    """The matcher that selects the records of stable. Empty if no name tells the versions apart."""
     scope = ""
-    """Selects the records of these rules, if other rules have records of the same names."""
+    """The matchers that select the records of these rules, if other rules have records of the same names."""
     alert_labels: Mapping[str, str]
     title: str
     revision_title: str
@@ -50,7 +51,8 @@ class Subject(abc.ABC):
         return f"{self.prefix}{record}{{{matchers}}}" if matchers else self.prefix + record
 
     def joined(self, record: str) -> str:
-        """For an operand that is matched with ``series``, and so needs no list of canaries."""
+        """The selector of a record as an operand that is matched with one of ``series``. It needs no list of
+        canaries."""
         return self.series(record)
 
     @abc.abstractmethod
@@ -59,15 +61,16 @@ class Subject(abc.ABC):
 
     @abc.abstractmethod
     def find_stable_pods(self) -> Iterator[tuple[str, str]]:
-        """Names and expressions of records. The last one is ``stable_pods``: revisions that cause no alert."""
+        """Yields the names and expressions of the records that find stable. The last one is ``stable_pods``: the
+        revisions that cause no alert."""
 
     @abc.abstractmethod
     def of_stable(self, by_name: str, by_revision: str, operation: str = "", aggregation: str = "min") -> str:
-        """A value of stable, with the ``keys`` of its canary. It comes from the record ``by_name`` if stable has a name
-        of its own. Otherwise, it is the lowest ``by_revision`` after the ``operation``."""
+        """PromQL for a value of stable, with the ``keys`` of its canary. It comes from the record ``by_name`` if stable
+        has a name of its own. Otherwise, it is the lowest ``by_revision`` after the ``operation``."""
 
     def _find_known_stable(self, releases: str, version_label: str) -> str:
-        """The stable pods of a Rollout, by ``releases`` with the labels of ``pullback_canary_active``."""
+        """PromQL for the stable pods of a Rollout. ``releases`` has the labels of ``pullback_canary_active``."""
         return (
             f"{self.series('requests:slow')}\n  and on ({self.keys}, {HASH_LABEL})\n"
             f'    label_join({releases}, "{HASH_LABEL}", "", "stable_hash")\n'
@@ -188,7 +191,7 @@ class _AllWorkloads(Subject):
 
 
 class MeshWorkloads(_AllWorkloads):
-    """By the metrics of Istio's sidecars and waypoints."""
+    """All workloads, as the metrics of Istio's sidecars and waypoints count their requests."""
 
     prefix = "pullback:"
     counters = describe_counter(families.ISTIO, ())
@@ -211,7 +214,7 @@ class MeshWorkloads(_AllWorkloads):
 
 
 class ApplicationWorkloads(_AllWorkloads):
-    """By the most usual metric of applications."""
+    """All workloads, as the most usual metric of applications counts their requests."""
 
     prefix = "pullback:application_"
     matchers = 'version!=""'
@@ -232,7 +235,8 @@ class ApplicationWorkloads(_AllWorkloads):
 
 
 def replace_labels(expression: str, changes: Sequence[tuple[str, ...]]) -> str:
-    """Each change has the arguments of ``label_replace``."""
+    """Wraps an expression in one ``label_replace`` for each change. A change has the further arguments of that
+    function."""
     arguments = (", ".join(f'"{templates.quote(one)}"' for one in change) for change in changes)
     return (
         "label_replace(" * len(changes)

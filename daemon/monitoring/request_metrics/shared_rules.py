@@ -21,13 +21,15 @@ STEM = "<stem>"
 _STEMS = re.compile(r"\(\(\?:[a-z0-9|-]+\)\)")
 _MEMBERS = re.compile(rf'canary=~"([a-z0-9-]*{_STEMS.pattern}[a-z0-9-]*)"')
 _MAX_QUERY_BYTES = query_limit.MAX_BYTES - 2000
-"""The operator can add a matcher to each selector."""
+"""The longest query of shared rules. It is below the limit of the servers, because the operator can add a matcher to
+each selector."""
 
 type Groups = list[dict[str, Any]]
 
 
 def find_stem(name: str, versions: Iterable[str]) -> str:
-    """``versions`` are names or regular expressions. Empty if the ``name`` of the canary does not follow from them."""
+    """Returns the beginning that ``versions``, which are names or regular expressions, have in common. Empty if the
+    ``name`` of the canary does not follow from them."""
     columns = zip(*(one.split("-") for one in versions), strict=False)
     words = [one[0] for one in itertools.takewhile(lambda one: len(set(one)) == 1 and one[0].isalnum(), columns)]
     beginnings = ("-".join(words[:count]) for count in range(len(words), 0, -1))
@@ -53,7 +55,8 @@ def name_canary(name: str, label: str, pattern: str) -> tuple[str, str, str, str
 
 
 def find_own_stem(query: str, name: str) -> str | None:
-    """Of the canary ``name`` in the query of an alert. Empty if it is not shared, and None if others share it."""
+    """Returns the stem of the canary ``name`` in the query of an alert. Empty if the alert is not shared, and None if
+    only other canaries share it."""
     if (members := _MEMBERS.search(query)) is None:
         return ""
     found = re.fullmatch(members[1], name)
@@ -61,7 +64,7 @@ def find_own_stem(query: str, name: str) -> str | None:
 
 
 def narrow(text: str, stem: str) -> str:
-    """Shared rules as they apply to one stem."""
+    """Rewrites the text of shared rules as they apply to one stem."""
     return _STEMS.sub(stem, text)
 
 
@@ -79,7 +82,7 @@ class Membership(NamedTuple):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class RuleSet:
-    """``members`` has the stem of each canary, by its name."""
+    """The rules that the canaries with one template share. ``members`` has the stem of each canary, by its name."""
 
     template: str
     members: Mapping[str, str]
@@ -89,7 +92,7 @@ class RuleSet:
         return [{**one, "name": f"pullback-canary-{name}-{one['name']}"} for one in groups]
 
     def fits(self) -> bool:
-        """Whether each server accepts its queries, and Pullback can still examine them."""
+        """Whether each server accepts the queries of this set, and Pullback can still examine them."""
         queries = [rule["expr"] for group in self.render("") for rule in group["rules"]]
         return all(len(one) <= _MAX_QUERY_BYTES and has_allowed_size(one) for one in queries)
 

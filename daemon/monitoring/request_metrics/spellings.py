@@ -11,12 +11,12 @@ from daemon.monitoring.promql.templates import name_label
 from daemon.monitoring.request_metrics.description import DOTTED_POD, Counted, RequestDescription
 
 type Series = tuple[Mapping[str, str], float]
-"""The labels, including ``__name__``, and the value."""
+"""One series of an instant query: its labels, including ``__name__``, and its value."""
 
 NAME_LABEL = "pullback_name"
-"""Keeps the name of a metric through operations that drop or ignore it."""
+"""The label that keeps the name of a metric through operations that drop or ignore it."""
 _OF_PLACE = (DOTTED_POD.namespace_label, DOTTED_POD.label)
-"""With underscores, they would name another place."""
+"""The labels that keep their dots, because with underscores they would name another place."""
 _STRING = r'"(?:[^"\\\n]|\\.)*+"?'
 _LABEL_NAME = re.compile(rf"{_STRING}|(\w+)")
 _QUOTED_METRIC = re.compile(r'^(?:\{"([\w.:]++)"[ ,]*+|# TYPE "([\w.:]++)")', re.MULTILINE)
@@ -36,7 +36,11 @@ def escape_exposition(text: str) -> str:
 
 
 class Spellings:
-    """``series`` are the given ones under the known names. ``restore`` turns their description back."""
+    """Translates between the spellings that Prometheus has stored and the known names.
+
+    ``series`` are the stored series under the known names. ``restore`` gives their description the stored spellings
+    again.
+    """
 
     def __init__(self, stored: Sequence[Series], known: Collection[str]) -> None:
         self.series: list[Series] = []

@@ -41,9 +41,11 @@ def name_backends(routes: Iterable[Route]) -> dict[str, Service]:
         if route.splits_by_alternative:
             is_canary = any(rule.group for rule in route.rules)
             (canary_paths if is_canary else main_paths).extend(_list_paths(route))
+
     by_match = {path.match: path.service for path in canary_paths}
     # Traefik gives the canary to every path with this Service and port, also in other Ingresses.
     canaries = {(path.service, path.port): by_match[path.match] for path in main_paths if path.match in by_match}
+
     backends = {}
     for path in main_paths:
         namespace, service = path.service

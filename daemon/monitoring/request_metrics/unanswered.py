@@ -25,7 +25,7 @@ _MIN_REQUESTS = 5
 THRESHOLD = f"{_MARGIN * 100:g} percentage points above {_TIMES_STABLE} times stable"
 _DISCONNECTED = 'response_code="0", response_flags=~".*DC.*"'
 _UNREACHED = 'response_flags=~".*(UF|UC|UT).*"'
-"""Without a status, which is 200 for gRPC."""
+"""Selects the requests that did not reach a pod. It has no matcher for the status, which is 200 for gRPC."""
 
 
 def applies_to(subject: Subject) -> bool:
@@ -33,20 +33,22 @@ def applies_to(subject: Subject) -> bool:
 
 
 def excuse_disconnects(subject: Subject) -> Sequence[Counted]:
-    """The counters for the other error alerts."""
+    """The counters for the other error alerts. In a mesh, a request whose caller gives up is no failure in them."""
     if not applies_to(subject):
         return subject.counters
     return [one._replace(successes=(*one.successes, _DISCONNECTED)) for one in subject.counters]
 
 
 def select_callers(found: RequestDescription, trusted: Collection[str]) -> str:
-    """The proxies of other namespaces can make their own requests fail (invariant 11)."""
+    """The matchers for what the proxies of callers count for both versions. Only the canary's namespace and the
+    ``trusted`` ones count, because the proxies of others can make their own requests fail (invariant 11)."""
     both = select_place(SIDECAR._replace(reporter="source"), found.namespace, f"{found.canary}|{found.stable}")
     return join(both, match("source_workload_namespace", "|".join(map(escape, sorted({found.namespace, *trusted})))))
 
 
 def compare(subject: Subject, callers: str, window: str) -> tuple[dict[str, str], str]:
-    """Records by name, and the expression of the alert. The series of ``callers`` tell only workloads apart."""
+    """Returns the records by name, and the expression of the alert, that compare the unanswered requests of canary and
+    stable. The series of ``callers`` tell only workloads apart."""
 
     def count(keys: str, *matchers: str, during: str = window) -> str:
         return f"sum by ({keys}) ({subject.identify(f'increase({ISTIO.counter}{{{join(*matchers)}}}[{during}])')})"
@@ -67,10 +69,12 @@ def compare(subject: Subject, callers: str, window: str) -> tuple[dict[str, str]
         f"group by ({subject.workload_keys}) (\n  {count(by_route, callers, during='5m')} > 0\n"
         f"  and on ({route}) {podless} >= {_MIN_REQUESTS}\n  unless {on} ({removed})\n)"
     )
+
     records = {
         "abandoned_ratio": ratio(join(subject.keys, subject.revision_keys), subject.matchers, _DISCONNECTED),
         "unreached_ratio": f"{ratio(subject.workload_keys, callers, _UNREACHED)}\nor {ejected}",
     }
+
     terms = []
     for name in tuple(records):
         records[f"stable_{name}"] = subject.of_stable(name, name)
