@@ -14,14 +14,14 @@ from daemon.util import system
 
 
 class SystemClock:
-    """Implements ``system.Clock``."""
+    """The wall clock of this computer. Implements ``system.Clock``."""
 
     def now(self) -> datetime.datetime:
         return datetime.datetime.now(datetime.UTC)
 
 
 class SystemRandom:
-    """Implements ``system.Random``."""
+    """Random numbers from Python's generator. Implements ``system.Random``."""
 
     def between(self, low: float, high: float) -> float:
         return random.uniform(low, high)  # noqa: S311 - jitter, not a secret
@@ -34,7 +34,7 @@ def _build_identity() -> str:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Dependencies:
-    """By default those of the system."""
+    """The clock, the random numbers and the identity of a replica. The defaults are those of the system."""
 
     clock: system.Clock = dataclasses.field(default_factory=SystemClock)
     random_source: system.Random = dataclasses.field(default_factory=SystemRandom)

@@ -12,9 +12,10 @@ from daemon.util import errors
 
 _CHART_NAMESPACE = "pullback"
 _MISSED_RENEWALS = 2
-"""After so many durations of the ``Lease`` without a renewal, no replica is active."""
+"""After this many durations of the ``Lease`` without a renewal, no replica is active."""
 _MISSED_ATTEMPTS = 3
-"""A leader that stops gives the ``Lease`` up. Another replica would take it with its next attempt."""
+"""If a ``Lease`` that a stopping leader has given up stays free for this many retry periods, no replica is active.
+Another replica would take it with its next attempt."""
 
 
 async def read_downtime(settings: Settings, client: KubernetesClient) -> float:
@@ -24,7 +25,7 @@ async def read_downtime(settings: Settings, client: KubernetesClient) -> float:
 
 
 async def read_doubt(settings: Settings, client: KubernetesClient) -> Doubt | None:
-    """None if a replica is active."""
+    """Reads the ``Lease``, and returns the reason to doubt that the daemon runs. None if a replica is active."""
     try:
         namespace, lease = await _find_lease(settings, client)
     except errors.NotFound:
@@ -35,6 +36,7 @@ async def read_doubt(settings: Settings, client: KubernetesClient) -> Doubt | No
         return Doubt(DoubtKind.DAEMON_UNKNOWN, f"cannot read its Lease: {error}")
     if lease.renewed_at is None:
         return Doubt(DoubtKind.DAEMON_UNKNOWN, "its Lease has no time")
+
     is_given_up = not lease.holder and lease.duration_seconds == 1
     terms = settings.lease
     now = client.clock.now()
@@ -44,7 +46,8 @@ async def read_doubt(settings: Settings, client: KubernetesClient) -> Doubt | No
 
 
 async def _find_lease(settings: Settings, client: KubernetesClient) -> tuple[str, LeaderElectionRecord]:
-    """Without ``lease.namespace``, a daemon uses the namespace of its pod, and outside of a pod ``default``."""
+    """Returns the namespace and the content of the ``Lease``. It also tries ``default``: without ``lease.namespace``, a
+    daemon uses the namespace of its pod, and outside of a pod ``default``."""
     try:
         return settings.lease.namespace or _CHART_NAMESPACE, await _open_lease(settings, client).read()
     except errors.NotFound:
@@ -54,7 +57,8 @@ async def _find_lease(settings: Settings, client: KubernetesClient) -> tuple[str
 
 
 class LeaseFollower:
-    """For commands that keep running. The roles of people allow no watch of the ``Lease``, so it is read repeatedly."""
+    """Tells a command that keeps running whether a replica is active. It reads the ``Lease`` repeatedly, because the
+    roles of people allow no watch of it."""
 
     def __init__(self, settings: Settings, client: KubernetesClient, first: Doubt | None) -> None:
         self._settings = settings
@@ -65,7 +69,7 @@ class LeaseFollower:
         return self._doubt
 
     async def run(self) -> None:
-        """Runs until it is cancelled."""
+        """Reads the ``Lease`` once per retry period, until it is cancelled."""
         while True:
             await asyncio.sleep(self._settings.lease.retry_period)
             self._doubt = await read_doubt(self._settings, self._client)

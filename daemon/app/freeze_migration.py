@@ -35,7 +35,8 @@ type _Key = tuple[Resource, str]
 
 
 class EarlierFreezes:
-    """The annotations that the cache has seen. The store learns of them after ``apply_from_now_on``."""
+    """The freeze annotations of 0.12.0 that the cache has seen. The store learns of them after
+    ``apply_from_now_on``."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
@@ -49,7 +50,7 @@ class EarlierFreezes:
             self._apply(namespace)
 
     def follow(self, resource: Resource, handle: informer.EventHandler) -> informer.EventHandler:
-        """The handler of a watch, which then also notes these annotations."""
+        """Wraps the handler of a watch, so that it also notes the freeze annotations of its objects."""
 
         def handle_with_freeze(event: informer.Event, received: ReceivedObject) -> None:
             is_present = event is informer.Event.UPDATED and not received.problem
@@ -86,13 +87,14 @@ class FreezeMigration:
     report: Callable[[CanaryRef, errors.ExternalError], None]
 
     async def read_notes(self) -> None:
-        """Before this replica can lead, so that a freeze that has ended holds nothing after a restart."""
+        """Reads the ConfigMaps that mark annotations of Services as migrated. This runs before the replica can lead, so
+        that a freeze that has ended holds nothing after a restart."""
         for namespace in list(self.earlier.by_namespace):
             with contextlib.suppress(errors.ExternalError):
                 await self._read_notes(namespace)
 
     async def run(self) -> None:
-        """Runs until it is cancelled."""
+        """Migrates the annotations of each namespace, and retries after errors, until it is cancelled."""
         reported: set[str] = set()
         while True:
             self.earlier.has_changed.clear()
@@ -145,7 +147,8 @@ class FreezeMigration:
             )
 
     def _find_passages(self, namespace: str, entries: Mapping[_Key, EarlierFreeze]) -> dict[str, Passage]:
-        """A passage has named the release of a controller, or the pod template of a pipeline."""
+        """The passages that the annotations state, by the name of the canary. Such an annotation names the release of a
+        controller, or the pod template of a pipeline."""
         passages = {}
         for canary in self.store.canaries_in(namespace):
             names = {canary.ref.name} if canary.has_controller else {canary.stable_service, canary.service}
@@ -187,5 +190,6 @@ class FreezeMigration:
 
 
 def _name_note(entry: EarlierFreeze) -> str:
-    """Another value of the annotation is another freeze."""
+    """The name of the ConfigMap that marks this annotation as migrated. It depends on the request, because another
+    value of the annotation is another freeze."""
     return "pullback-migrated-freeze-" + hashlib.sha256(f"{entry.uid} {entry.request}".encode()).hexdigest()[:10]

@@ -22,7 +22,7 @@ class Lifecycle:
         self.failed = False
 
     def on_stop(self, name: str, cleanup: Callable[[], Awaitable[None]], *, timeout: float | None = None) -> None:
-        """The cleanup that was added last runs first. ``timeout`` is in seconds; the default is 10."""
+        """Adds a cleanup. The one that was added last runs first. ``timeout`` is in seconds; the default is 10."""
         self._cleanups.append((name, cleanup, _CLEANUP_SECONDS if timeout is None else timeout))
 
     def start(self, name: str, work: Coroutine[Any, Any, None]) -> None:
@@ -42,7 +42,8 @@ class Lifecycle:
         self._stop.set()
 
     async def run(self) -> None:
-        """Returns when everything has stopped."""
+        """Waits for a stop or for the end of a background task, and runs the cleanups. Returns when everything has
+        stopped."""
         stop = asyncio.get_running_loop().create_task(self._stop.wait(), name="stop")
         try:
             await asyncio.wait({stop, *self._tasks}, return_when=asyncio.FIRST_COMPLETED)
@@ -67,7 +68,8 @@ class Lifecycle:
         await self._cancel_tasks()
 
     async def _cancel_tasks(self) -> None:
-        """A library can lose a cancellation, so a task that continues is cancelled again."""
+        """Cancels the background tasks. A library can lose a cancellation, so a task that continues is cancelled
+        again."""
         for seconds in _CANCEL_SECONDS:
             running = [task for task in self._tasks if task.cancel()]
             if running:

@@ -29,7 +29,8 @@ class _Stored(NamedTuple):
 
 
 class PastRecords:
-    """Gives the store the summaries of past records. From ``large_bytes`` of memory, a record is left to the caller."""
+    """Gives the store the summaries of past records. A record that needs ``large_bytes`` of memory or more is left to
+    the caller."""
 
     def __init__(self, store: Store, clock: system.Clock, large_bytes: int) -> None:
         self._store = store
@@ -37,7 +38,8 @@ class PastRecords:
         self._large_bytes = large_bytes
 
     def read_page(self, page: Page) -> AsyncIterator[ReceivedObject]:
-        """Like ``Page.objects``. A record that the store has got as a summary has no document."""
+        """Yields the objects of a page, as ``Page.objects`` does. A record that the store has got as a summary has no
+        document."""
         return self.read(page.raw_objects)
 
     async def read(self, raw_objects: Iterable[msgspec.Raw]) -> AsyncIterator[ReceivedObject]:
@@ -73,7 +75,8 @@ class PastRecords:
         self._store.put_summaries(found)
 
     def _parse(self, received: ReceivedObject) -> CanaryRevision | None:
-        """None if the caller must compare the record with a known one, or report it."""
+        """Parses a past record for its summary. Returns None if the caller must compare the record with a known one, or
+        report it."""
         is_known = self._store.revision_version(*received.key) is not None
         if is_known or received.problem or received.size >= self._large_bytes:
             return None
@@ -96,11 +99,12 @@ class OldRecords:
         self._past = past
         self._namespaces = frozenset(namespaces)
         self._kept = defaultdict[CanaryRef, dict[str, _Stored]](dict)
-        """By name, because a list can deliver a record twice."""
+        """The records that are not old, for each canary. They are stored by name, because a list can deliver a record
+        twice."""
         self._old = defaultdict[CanaryRef, list[Outline]](list)
 
     def omit(self, page: Page) -> AsyncIterator[ReceivedObject]:
-        """Like ``PastRecords.read_page``, but without the records that can turn out to be old."""
+        """Reads a page as ``PastRecords.read_page`` does, but leaves out the records that can turn out to be old."""
         others: list[msgspec.Raw] = []
         listed = defaultdict[CanaryRef, dict[str, _Stored]](dict)
         for raw in page.raw_objects:
@@ -139,6 +143,7 @@ class OldRecords:
         return omissions.are_needed(self._old[ref], present, labels)
 
     def restore(self, needed: Collection[CanaryRef], page: Page) -> AsyncIterator[ReceivedObject]:
-        """Like ``PastRecords.read_page``, but only with the records of these services that have an outline."""
+        """Reads a page as ``PastRecords.read_page`` does, but only those records of the ``needed`` services that have
+        an outline."""
         outlines = ((read_outline(raw), raw) for raw in page.raw_objects)
         return self._past.read(raw for outline, raw in outlines if outline is not None and outline.canary in needed)

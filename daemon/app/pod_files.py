@@ -20,11 +20,12 @@ _ACCOUNT_SOURCES = (
         for name, key in (("kube-root-ca.crt", "ca.crt"), ("openshift-service-ca.crt", "service-ca.crt"))
     ),
 )
-"""The volume that Kubernetes and OpenShift add to each pod."""
+"""The sources of the volume that Kubernetes and OpenShift add to each pod."""
 
 
 async def read(client: KubernetesClient, deployment: Mapping[str, Any], path: pathlib.PurePath) -> bytes | None:
-    """None if no object has the file, as with a volume that a sidecar fills. Raises ExternalError."""
+    """Returns the content of a file that the pods of the Deployment mount. None if no object has the file, as with a
+    volume that a sidecar fills. Raises ExternalError."""
     namespace = deployment["metadata"]["namespace"]
     pod = deployment["spec"]["template"]["spec"]
     sources, name = _find_volume(pod, path)
@@ -55,7 +56,7 @@ def _find_volume(pod: Mapping[str, Any], path: pathlib.PurePath) -> tuple[list[A
 
 
 async def _request_token(client: KubernetesClient, namespace: str, account: str, audience: str | None) -> bytes:
-    """As ``kubectl create token`` does."""
+    """Requests a token of a service account, as ``kubectl create token`` does."""
     tokens = Resource("", "v1", f"serviceaccounts/{account}/token", "TokenRequest")
     spec = {"expirationSeconds": _TOKEN_SECONDS, "audiences": [audience] if audience else []}
     request = {"apiVersion": "authentication.k8s.io/v1", "kind": tokens.kind, "spec": spec}

@@ -18,7 +18,8 @@ _LABELS = {"app.kubernetes.io/managed-by": "pullback"}
 
 
 class SharedSettingsTask(Task):
-    """Implements ``LeaderTask``. The daemon never uses a copy."""
+    """Keeps the ConfigMap with the shared settings in each namespace with canaries. The daemon never uses such a copy.
+    Implements ``LeaderTask``."""
 
     name = "shared settings"
 

@@ -11,7 +11,7 @@ from daemon.settings import Settings
 
 
 def build_task_context(settings: Settings, view: ClusterView, client: KubernetesClient) -> TaskContext:
-    """The reads and writes have the priority of ``client``."""
+    """Builds the context of leader tasks. Its reads and writes have the priority of ``client``."""
     live = build_live_reader(view, client)
     return TaskContext(
         store=view.store,

@@ -14,11 +14,12 @@ from daemon.settings import Settings
 from daemon.util import system
 
 _REUSE_SECONDS = 0.25
-"""Each canary of a list asks, and one answer looks at the watches of all namespaces."""
+"""How long a result is reused. Each canary of a list asks, and one answer looks at the watches of all namespaces."""
 
 
 class DoubtReader:
-    """Reads memory only. ``about_daemon`` returns None while a daemon guards the releases."""
+    """Finds the current ``Doubt`` of this process, from memory only. ``about_daemon`` returns None while a daemon
+    guards the releases."""
 
     def __init__(self, informers: Informers, about_daemon: Callable[[], Doubt | None], clock: system.Clock) -> None:
         self._informers = informers
@@ -37,7 +38,7 @@ class DoubtReader:
 
 @contextlib.asynccontextmanager
 async def following(settings: Settings, client: KubernetesClient, informers: Informers) -> AsyncIterator[DoubtReader]:
-    """For a command: runs the ``informers``, and reads the ``Lease`` of the daemon beside them."""
+    """Runs the ``informers`` of a command, and reads the ``Lease`` of the daemon beside them."""
     lease = downtime.LeaseFollower(settings, client, await downtime.read_doubt(settings, client))
     tasks = asyncio.create_task(informers.run()), asyncio.create_task(lease.run())
     try:
