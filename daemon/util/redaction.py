@@ -17,12 +17,12 @@ from daemon.util import errors
 from daemon.util.parsing.patterns import Pattern
 
 MAX_LINE_LENGTH = 8192
-"""Characters of a line that are kept."""
+"""The most characters of a line that are kept."""
 
 REDACTED = "[redacted]"
 
 _CHARACTERS_PER_SLICE = 16_384
-"""After this number of characters, the event loop runs other tasks. Takes some milliseconds."""
+"""After this number of characters, which take some milliseconds, the event loop runs other tasks."""
 
 _NAMES = (
     "passw(?:or)?d|passphrase|pwd|secret|token|credentials?|api[_-]?key|access[_-]?key|private[_-]?key|signing[_-]?key"
@@ -87,7 +87,8 @@ DEFAULT_PATTERNS: tuple[str, ...] = (
     # -pSECRET of any other program, but not -p8080:80, -port=80 and -parallel.
     r"""(?:^|\s)-p(?P<secret>[A-Z][^\s"']{3,}|[a-z][A-Za-z_.-]*[0-9@!#$%^&*+~][^\s"']*)""",
 )
-"""If a pattern has groups whose name begins with ``secret``, only these groups are replaced, else the whole match."""
+"""The built-in patterns of secrets. If a pattern has groups whose name begins with ``secret``, only these groups are
+replaced, else the whole match."""
 
 _ESCAPE_SEQUENCES = re.compile(r"\x1b\[[0-9;?]{0,32}[ -/]{0,8}[@-~]")
 _CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
@@ -112,7 +113,7 @@ class Redactor:
         )
 
     async def redact_long(self, text: str, *, deadline: float, headless: bool = False) -> str:
-        """Redacts a text of any length. ``headless``: its beginning was cut off.
+        """Redacts a text of any length. ``headless`` means that its beginning was cut off.
 
         Raises RedactionTimeoutError after ``deadline``, a time of the event loop.
         """
@@ -130,7 +131,8 @@ class Redactor:
         return "\n".join(lines)
 
     def redact_value(self, name: str, value: str) -> str:
-        """Redacts the value of a variable, header or option. If the name indicates a secret, the whole value."""
+        """Redacts the value of a variable, header or option. If the name indicates a secret, it replaces the whole
+        value."""
         if any(pattern.is_found_in(name) for pattern in self._patterns):
             return REDACTED
         if self._redact_line(f"{name}={_SAMPLE_VALUE}").endswith(REDACTED):
@@ -153,7 +155,8 @@ def remove_control_characters(text: str) -> str:
 
 
 def compile_patterns(patterns: Iterable[str]) -> tuple[Pattern, ...]:
-    """Raises ConfigurationError for an invalid pattern, and for one that matches the empty text."""
+    """Compiles patterns of secrets. Raises ConfigurationError for an invalid one, and for one that matches the empty
+    text."""
     compiled = []
     for text in patterns:
         try:
@@ -183,17 +186,17 @@ _BEGIN = re.compile(f"-----BEGIN {_LABEL}")
 _END = re.compile(f"-----END {_LABEL}")
 _BASE64 = re.compile(r"[A-Za-z0-9+/=]+[\"',\\]{0,3}")
 _MAX_KEY_LINES = 200
-"""An RSA key of 16384 bits has 199 lines."""
+"""The most lines that a private key can have. An RSA key of 16384 bits has 199."""
 _MIN_BODY_LENGTH = 16
 """A line with this number of base64 characters belongs to a key if it is next to its first or last line."""
 _MIN_HEADLESS_BODY_LENGTH = 40
-"""The same for the first lines of a text without its beginning."""
+"""At the start of a text whose beginning was cut off, a line with this number of base64 characters belongs to a key."""
 
 
 def hide_private_keys(lines: list[str], *, headless: bool) -> list[str]:
     """Replaces private keys, also if only a part of a key is left.
 
-    ``headless``: the text can begin within a key, so its first lines are replaced if they look like one.
+    With ``headless``, the text can begin within a key, so its first lines are replaced if they look like one.
     """
     kept: list[str] = []
     rest = _hide_first_lines(lines) if headless else list(lines)

@@ -14,7 +14,7 @@ def delay(doublings: int, initial: float, maximum: float, random_source: system.
 
 
 async def sleep(seconds: float, wakeup: asyncio.Event) -> bool:
-    """Returns whether ``wakeup`` has ended the sleep."""
+    """Sleeps for ``seconds``, or until ``wakeup`` is set. Returns whether ``wakeup`` has ended the sleep."""
     try:
         async with asyncio.timeout(seconds):
             return await wakeup.wait()

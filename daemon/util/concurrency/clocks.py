@@ -17,11 +17,11 @@ from collections.abc import Callable, Sequence
 from daemon.util import system
 
 _PRECISION_SECONDS = 1.0
-"""Kubernetes rounds its times down to a second."""
+"""How far the real time can be ahead of a stated one, because Kubernetes rounds its times down to a second."""
 _DRIFT_SECONDS = 2.0
 """Two clocks that differ by no more than this agree."""
 _CATCH_UP_RATE = 0.2
-"""Seconds per second."""
+"""How fast the clock corrects a wrong time, in seconds per second."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -44,7 +44,8 @@ class Reading:
 
 
 class ClusterClock:
-    """Implements ``system.Clock``. Until its first reading, it shows the ``local`` time."""
+    """A clock that follows the time of the API server. Until its first reading, it shows the ``local`` time. Implements
+    ``system.Clock``."""
 
     def __init__(self, local: system.Clock, monotonic: Callable[[], float]) -> None:
         self._local = local
@@ -65,7 +66,8 @@ class ClusterClock:
         return reading.agrees_with(self._read_local_offset())
 
     def follow(self, readings: Sequence[Reading]) -> None:
-        """The readings can be of several API servers. The one that is nearest to the local clock counts."""
+        """Adjusts the clock to new readings. They can be of several API servers. The one that is nearest to the local
+        clock counts."""
         local = self._read_local_offset()
         reading = min(readings, key=lambda one: abs(one.find_nearest(local) - local))
         if self._offset is None:

@@ -16,7 +16,8 @@ async def retry[Result](
     attempts: int = 8,
     after: type[errors.ExternalError] = errors.Conflict,
 ) -> Result:
-    """Calls ``attempt`` again after a Conflict, or the error that ``after`` names. Raises that of the last attempt.
+    """Calls ``attempt``, and again after a Conflict or the error that ``after`` names. Raises the error of the last
+    attempt.
 
     ``attempt`` must start from the current object each time: it reads the object, or ``refresh`` does in between.
     ``pause`` is the time before the second attempt. It doubles with each further one.

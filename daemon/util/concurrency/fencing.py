@@ -22,7 +22,8 @@ def fenced(check: Callable[[], None]) -> Iterator[None]:
 
 
 async def check_before_send(*_: object) -> None:
-    """A handler for ``on_request_chunk_sent`` of aiohttp, which calls it before it writes the chunk."""
+    """Runs the check of the current ``fenced`` context. This is a handler for ``on_request_chunk_sent`` of aiohttp,
+    which calls it before it writes the chunk."""
     check = _CHECK.get()
     if check is not None:
         check()

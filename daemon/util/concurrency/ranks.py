@@ -8,12 +8,12 @@ from collections.abc import Iterator
 
 
 class Rank(enum.IntEnum):
-    """Lower ranks are sent first."""
+    """The urgency of a write to the API server. Lower ranks are sent first."""
 
     TRAFFIC = 0
-    """Stops requests to a canary."""
+    """A write that stops requests to a canary."""
     INTENT = 1
-    """The answer to an alert or a webhook waits for it."""
+    """A write for which the answer to an alert or a webhook waits."""
     PROGRESS = 2
 
 

@@ -10,7 +10,8 @@ from collections.abc import AsyncIterator, Callable, Hashable, Iterable, Iterato
 from typing import Any
 
 type Update[Key: Hashable] = Callable[[Key], Iterator[object] | None]
-"""A long update is a generator. Other changes can happen at each ``yield``."""
+"""The work for one key after a change in the store. A long update is a generator, and other changes can happen at each
+``yield``."""
 
 END_SLICE = sentinel("END_SLICE")
 """An update yields this before a long step, so that the step gets its own iteration of the event loop."""
@@ -50,7 +51,8 @@ class UpdatePriority(enum.IntEnum):
     """The order of the updates of one namespace."""
 
     INDEX = 0
-    """Updates indexes, and rebuilds the canary that a changed route object declares. Passes wait for these updates."""
+    """An update of indexes, or the rebuild of the canary that a changed route object declares. Passes wait for these
+    updates."""
     OPEN_ROLLBACK = 1
     """Calls the listeners for a canary with an open rollback, which can have drift."""
     REBUILD = 2
@@ -91,7 +93,8 @@ class UpdateQueue:
     def __init__(self) -> None:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._backlogs: dict[str, tuple[_Backlog, ...]] = {}
-        """By the namespace of the changed object, then by priority. The first namespace runs next."""
+        """The waiting updates by the namespace of the changed object, then by priority. The first namespace runs
+        next."""
         self._current: tuple[_Backlog, ...] | None = None
         self._is_scheduled = False
         self._emptied = asyncio.Event()
@@ -133,7 +136,7 @@ class UpdateQueue:
         return [namespace for namespace, backlogs in self._backlogs.items() if any(backlogs[: lowest + 1])]
 
     async def wait_until(self, is_done: Callable[[], bool]) -> None:
-        """Checks the condition whenever a backlog has become empty."""
+        """Waits until the condition is true. It is checked whenever a backlog has become empty."""
         while not is_done():
             self._emptied.clear()
             await self._emptied.wait()
@@ -146,7 +149,8 @@ class UpdateQueue:
             self._run(namespace, self._current, _SLICE_SECONDS)
 
     def _run(self, namespace: str, backlogs: tuple[_Backlog, ...], seconds: float) -> None:
-        """Runs at least one step. If updates fail, the others still run, and the first error is raised at the end."""
+        """Runs updates for up to ``seconds``, and at least one step. If updates fail, the others still run, and the
+        first error is raised at the end."""
         loop = self._loop
         failure = None
         end = loop.time() + seconds if loop else 0.0
@@ -160,6 +164,7 @@ class UpdateQueue:
                 self._emptied.set()
             if loop and loop.time() >= end:
                 break
+
         self._current = None
         if not any(self._backlogs[namespace]):
             del self._backlogs[namespace]
@@ -167,5 +172,6 @@ class UpdateQueue:
             self._is_scheduled = True
             # An alert needs many iterations of the event loop, so the next slice waits as long as this one overran.
             loop.call_later(max(0.0, loop.time() - end), self._run_slice)
+
         if failure is not None:
             raise failure

@@ -11,5 +11,5 @@ class Turns:
         self._semaphores: WeakValueDictionary[Hashable, asyncio.Semaphore] = WeakValueDictionary()
 
     def __getitem__(self, key: Hashable) -> asyncio.Semaphore:
-        """For ``async with``, which keeps the semaphore alive."""
+        """The semaphore of this key. Use it in ``async with``, which keeps it alive."""
         return self._semaphores.setdefault(key, asyncio.Semaphore(self._at_once))

@@ -25,7 +25,7 @@ from daemon.util.parsing import json_reader
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class HttpResponse:
-    """A response. ``is_complete`` is false if the body was longer than the limit."""
+    """A response with its body. ``is_complete`` is false if the body was longer than the limit."""
 
     url: yarl.URL
     status: int
@@ -74,7 +74,8 @@ async def open_response(
     data: Mapping[str, str] | None = None,
     tls: ssl.SSLContext | bool = True,
 ) -> AsyncIterator[aiohttp.ClientResponse]:
-    """Like ``send``, but the caller reads the body, and limits its size."""
+    """Sends a request as ``send`` does, but yields the open response. The caller reads the body, and limits its
+    size."""
     try:
         async with session.request(
             method,
@@ -135,7 +136,7 @@ class RestrictedHttpClient:
         max_bytes: int,
         tls: ssl.SSLContext | bool,
     ) -> HttpResponse:
-        """Like ``http_client.send``, but follows redirects. Raises Rejected if a host is not allowed."""
+        """Sends a request to an allowed host, and follows redirects. Raises Rejected if a host is not allowed."""
         current_headers = dict(headers)
         for _ in range(_MAX_REDIRECTS + 1):
             self.check_url(url, service)
@@ -145,6 +146,7 @@ class RestrictedHttpClient:
             location = response.headers.get("Location")
             if response.status not in _REDIRECT_STATUSES or not location:
                 return response
+
             try:
                 target = _resolve(url, location)
                 has_other_origin = target.origin() != url.origin()
@@ -158,6 +160,7 @@ class RestrictedHttpClient:
     async def _send(self, method: str, url: yarl.URL, **options: Any) -> HttpResponse:
         if not self._internal.isdisjoint(_host_names(url)):
             return await send(self._session, method, url, **options)
+
         problem = f"{url.host} has a private address, and the option internal does not name it"
         rejection = errors.Rejected(f"{options['service']}: {problem}")
         if self._session.trust_env and _has_proxy(url):
@@ -165,6 +168,7 @@ class RestrictedHttpClient:
             if not _can_be_public(str(url.host)):
                 raise rejection
             return await send(self._session, method, url, **options)
+
         connector = aiohttp.TCPConnector(
             socket_factory=_open_public_socket, force_close=True, ssl=trust.system_context()
         )
@@ -179,7 +183,8 @@ class RestrictedHttpClient:
 
 
 def _host_names(url: yarl.URL) -> set[str]:
-    """``HOST:PORT``, and ``HOST`` if the port is the default of the scheme."""
+    """The names under which the configuration can list a host: ``HOST:PORT``, and ``HOST`` if the port is the default
+    of the scheme."""
     host = f"[{url.host}]" if ":" in (url.host or "") else str(url.host)
     return {f"{host}:{url.port}", *([host] if url.is_default_port() else [])}
 
@@ -189,7 +194,7 @@ def _has_proxy(url: yarl.URL) -> bool:
 
 
 def _open_public_socket(address_info: Any) -> socket.socket:
-    """Called by aiohttp with the address that it connects to."""
+    """Creates the socket for the address that aiohttp connects to. Raises PrivateAddressError unless that is public."""
     family, type_, protocol, _, address = address_info
     if not is_public_address(ipaddress.ip_address(str(address[0]).partition("%")[0])):
         raise PrivateAddressError("not a public address")
@@ -223,6 +228,7 @@ def is_public_address(address: ipaddress.IPv4Address | ipaddress.IPv6Address) ->
 
 
 def _resolve(url: yarl.URL, location: str) -> yarl.URL:
-    """Keeps the escapes of the path and the query, because a signature can cover them. Raises ValueError."""
+    """The URL to which a redirect leads. It keeps the escapes of the path and the query, because a signature can cover
+    them. Raises ValueError."""
     written = url.join(yarl.URL(urllib.parse.quote(location, safe=string.punctuation), encoded=True))
     return yarl.URL(f"{url.join(yarl.URL(location)).origin()}{written.raw_path_qs}", encoded=True)

@@ -26,11 +26,15 @@ _MAX_RETRY_SECONDS = 3600.0
 _RETRYABLE_STATUSES = frozenset({408, 425})
 """Client errors after which the same request can succeed (RFC 9110 15.5.9, RFC 8470)."""
 ACCESS_STATUSES = frozenset({401, 403, 404, 407})
-"""Errors that a person can correct outside Pullback, for example by a new key, a permission or a correct address."""
+"""The statuses of errors that a person can correct outside Pullback, for example by a new key, a permission or a
+correct address."""
 
 NO_TIMEOUT = aiohttp.ClientTimeout(total=None)
-"""For requests inside ``asyncio.timeout``. If aiohttp's own ``total`` expires while the task is cancelled, aiohttp
-raises TimeoutError and the cancellation is lost: its two nested timers each call ``uncancel``."""
+"""Switches aiohttp's time limit off, for requests inside ``asyncio.timeout``.
+
+If aiohttp's own ``total`` expires while the task is cancelled, aiohttp raises TimeoutError and the cancellation is
+lost: its two nested timers each call ``uncancel``.
+"""
 
 
 class AccessError(errors.Unavailable):
@@ -94,7 +98,7 @@ def is_dns_unavailable(error: Exception) -> bool:
 
 
 def describe(error: Exception) -> str:
-    """Why there is no usable response."""
+    """Says in a few words why a request has no usable response."""
     if isinstance(error, TimeoutError):
         return "no answer in time"
     if isinstance(error, aiohttp.ClientConnectorCertificateError | ssl.SSLCertVerificationError):

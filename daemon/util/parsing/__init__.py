@@ -1,1 +1,1 @@
-"""Pure readers of outside data, with limits of size and time: JSON, YAML, PromQL, matchers, times and texts."""
+"""Pure readers of outside data, with limits of size and time: JSON, YAML, matchers, times and texts."""

@@ -18,7 +18,7 @@ def read_mapping(document: Any, field: str) -> Mapping[str, Any]:
 
 
 def read_list(document: Any, field: str, limit: int = _MAX_ENTRIES) -> Sequence[Any]:
-    """The first ``limit`` entries."""
+    """The first ``limit`` entries of the list in this field."""
     return lenient.sequence(lenient.at(document, field))[:limit] or ()
 
 
@@ -40,7 +40,7 @@ def read_text_mapping(document: Any, field: str) -> dict[str, str]:
 
 
 def as_number(value: object) -> float | None:
-    """None also for a number that is too large to calculate with."""
+    """The value if it is a number, else None. A number that is too large to calculate with gives None too."""
     return value if isinstance(value, (int, float)) and -_MAX_NUMBER < value < _MAX_NUMBER else None
 
 

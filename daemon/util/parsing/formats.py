@@ -14,7 +14,8 @@ _MAX_PARSED_TIME = datetime.datetime(9999, 1, 1, tzinfo=datetime.UTC)
 
 
 def parse_time(text: object) -> datetime.datetime | None:
-    """The time in UTC with microseconds. None for an invalid time, and for Go's zero time (year 1).
+    """Parses an RFC 3339 time into UTC, with microseconds. Returns None for an invalid time, and for Go's zero time
+    (year 1).
 
     Times in the year 9999 become the beginning of that year, so that adding a duration does not overflow.
     """
@@ -31,12 +32,13 @@ def parse_time(text: object) -> datetime.datetime | None:
 
 
 def format_time(time: datetime.datetime) -> str:
-    """RFC 3339 with microseconds and ``Z``, which the API server accepts as ``date-time``."""
+    """Formats a time as RFC 3339 with microseconds and ``Z``, which the API server accepts as ``date-time``."""
     return time.astimezone(datetime.UTC).isoformat(timespec="microseconds").replace("+00:00", "Z")
 
 
 def add_seconds(time: datetime.datetime, seconds: float) -> datetime.datetime:
-    """The sum, limited to the end of the year 9999, because objects can contain any time."""
+    """Adds seconds to a time. The result is limited to the end of the year 9999, because objects can contain any
+    time."""
     try:
         return time + datetime.timedelta(seconds=seconds)
     except OverflowError:
@@ -44,7 +46,7 @@ def add_seconds(time: datetime.datetime, seconds: float) -> datetime.datetime:
 
 
 def is_digits(text: str) -> bool:
-    """Whether it consists of 0 to 9. ``str.isdigit`` also accepts characters that ``int`` refuses, such as ²."""
+    """Whether the text consists of 0 to 9. ``str.isdigit`` also accepts characters that ``int`` refuses, such as ²."""
     return text.isascii() and text.isdigit()
 
 
@@ -75,7 +77,7 @@ def duration_or_default(value: Any, default: float) -> float:
 
 
 def format_duration(seconds: float) -> str:
-    """90 becomes ``1m30s``. Fractions of a second are kept."""
+    """Formats seconds as a duration: 90 becomes ``1m30s``. Fractions of a second are kept."""
     if seconds < 60 or seconds != int(seconds):
         return f"{seconds:g}s"
     parts = []
@@ -88,7 +90,7 @@ def format_duration(seconds: float) -> str:
 
 
 def describe_duration(seconds: float) -> str:
-    """``45 s``, ``12 min``, ``1 h 5 min``."""
+    """Formats seconds for people, such as ``45 s``, ``12 min`` or ``2 h 5 min``."""
     if seconds < 120:
         return f"{seconds:.0f} s" if seconds >= 10 else f"{seconds:.1f} s"
     minutes = round(seconds / 60)

@@ -10,9 +10,10 @@ from typing import Any
 import msgspec
 
 MAX_DEPTH = 64
-"""Levels of nesting. Real Kubernetes objects need about 25."""
+"""The default limit for the levels of nesting. Real Kubernetes objects need about 25."""
 MAX_VALUES = 50_000
-"""Values and containers in one document. A VirtualService with 4,000 simple routes has about as many."""
+"""The default limit for the values and containers in one document. A VirtualService with 4,000 simple routes has about
+as many."""
 
 _VALUE_BYTES = 100
 """Average memory of a decoded value with its key."""
@@ -80,7 +81,7 @@ def flatten(raw: bytes, depth: int) -> bytes:
 
 
 def _drop_escapes(data: bytes) -> bytes:
-    """Each quote that is left begins or ends a string."""
+    """Removes escaped quotes and backslashes, so that each quote that is left begins or ends a string."""
     start = data.find(b"\\")
     if start < 0:
         return data
@@ -99,7 +100,8 @@ def _count_values(punctuation: bytes) -> int:
 
 
 def _is_deeper(structure: bytes, limit: int) -> bool:
-    """Each round removes the innermost containers, so a document lasts as many rounds as it has levels."""
+    """Whether the brackets are nested deeper than ``limit``. Each round removes the innermost containers, so a document
+    lasts as many rounds as it has levels."""
     brackets = structure.replace(b",", b"")
     for levels_left in range(limit, 0, -1):
         if len(brackets) <= 2 * levels_left:

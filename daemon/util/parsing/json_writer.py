@@ -6,7 +6,7 @@ _GO_ESCAPES = {ord(character): f"\\u{ord(character):04x}" for character in "<>&\
 
 
 def dumps_as_go(value: object, *, separators: tuple[str, str] | None = None) -> str:
-    """Escapes the same characters as Go does.
+    """Encodes JSON, and escapes the same characters as Go does.
 
     The operation ``test`` of a JSON Patch compares encoded texts. With another spelling of ``&`` or ``ö``, it fails.
     """

@@ -8,7 +8,8 @@ from daemon.util.parsing.strict_yaml import StrictLoader
 
 
 class KubernetesLoader(StrictLoader):
-    """Dates and ``12:30`` are texts, an unknown tag has no effect, and a later anchor replaces one of its name.
+    """A YAML loader that reads as kubectl does: dates and ``12:30`` are texts, an unknown tag has no effect, and a
+    later anchor replaces one of its name.
 
     The events come from libyaml, which allows tabs between values.
     """
@@ -44,7 +45,7 @@ class KubernetesLoader(StrictLoader):
 
 
 class LastKeyLoader(KubernetesLoader):
-    """Of two equal keys, the last one counts, as in the values of a chart."""
+    """A ``KubernetesLoader`` for which the last of two equal keys counts, as in the values of a chart."""
 
     compose_mapping_node = yaml.SafeLoader.compose_mapping_node
 

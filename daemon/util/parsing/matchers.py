@@ -9,7 +9,8 @@ from daemon.util.parsing.patterns import Pattern
 
 _QUOTED = r'"(?:[^"\\]|\\.)*+"'
 _QUOTED_OR_REST = _QUOTED + "?"
-"""A quote that is not closed takes the rest of the text. Otherwise each later quote would search the rest again."""
+"""Matches a text in quotes. A quote that is not closed takes the rest of the text, because each later quote would
+otherwise search the rest again."""
 _NAME = r"""(?!\d)[^\s{}!=~,\\"'`]+"""
 _LABEL_AND_OPERATOR = re.compile(rf"\s*(?P<label>{_QUOTED}|{_NAME})\s*(?P<operator>=~|!~|!=|=)")
 _ESCAPE = re.compile(r'\\([n"\\])')
@@ -25,7 +26,7 @@ _SECOND_MATCHER = re.compile(r"\s[\w.]+\s*(?:=|!=|!~)")
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Matcher:
-    """One matcher. Regular expressions match the whole value. An absent label counts as an empty string."""
+    """One label matcher. Regular expressions match the whole value. An absent label counts as an empty string."""
 
     label: str
     operator: str
@@ -34,7 +35,7 @@ class Matcher:
 
     @classmethod
     def build(cls, label: str, operator: str, value: str, *, is_foreign: bool = False) -> Matcher:
-        """Raises ValueError for an invalid regular expression."""
+        """Builds a matcher, and compiles its regular expression if it has one. Raises ValueError if that is invalid."""
         return cls(label, operator, value, Pattern(value, is_foreign=is_foreign) if operator in {"=~", "!~"} else None)
 
     @classmethod

@@ -18,7 +18,8 @@ _FOREIGN_OPTIONS.log_errors = False
 _FOREIGN_OPTIONS.max_mem = 128 * 1024
 _MAX_FOREIGN_LENGTH = 4096
 _MAX_COSTLY_PARTS = 8
-"""Unicode classes and counted repetitions. RE2 expands them before it applies its limit of memory."""
+"""The limit for Unicode classes and counted repetitions in a foreign pattern. RE2 expands them before it applies its
+limit of memory."""
 _COSTLY_PART = re.compile(r"\\[pP]|\{\d*,?\d{3}")
 _TOO_LARGE = "pattern too large"
 
@@ -49,7 +50,7 @@ class Pattern:
             raise ValueError(f"{text!r} is not a regular expression (RE2 syntax): {message}") from error
 
     def estimate_steps(self, text: str) -> int:
-        """The most that a comparison with this text can need."""
+        """The most steps that a comparison with this text can need."""
         return int(self._compiled.programsize) * len(text)
 
     def matches(self, text: str) -> bool:

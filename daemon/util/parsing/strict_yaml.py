@@ -12,7 +12,7 @@ from daemon.util import errors
 
 _SCALARS = frozenset(f"tag:yaml.org,2002:{name}" for name in ("str", "int", "float", "bool", "null"))
 _MAX_ALIASED_VALUES = 50_000
-"""Values that all aliases of a text repeat. Without a limit, a few lines can expand to gigabytes."""
+"""The limit for the values that all aliases of a text repeat. Without it, a few lines can expand to gigabytes."""
 
 PARSE_ERRORS = (yaml.YAMLError, ValueError, RecursionError, LookupError, AttributeError, OverflowError, TypeError)
 """What PyYAML raises for invalid texts. It does not check a value before it converts it, for example ``!!bool x``."""
@@ -65,7 +65,8 @@ class StrictLoader(yaml.SafeLoader):
 
 
 def _construct_text(loader: StrictLoader, node: Any) -> Any:
-    """YAML 1.1 gives the values ``=`` and ``<<`` types of their own. Programs in Go read and write them as texts."""
+    """Reads ``=`` and ``<<`` as texts, as programs in Go read and write them. YAML 1.1 gives them types of their
+    own."""
     return loader.construct_scalar(node)
 
 
@@ -82,7 +83,8 @@ def load(text: str | bytes, source: str) -> Any:
 
 
 def describe(error: Exception, source: str, first_line: int = 1) -> str:
-    """``source:line: reason``, for a text that begins at ``first_line`` of its source."""
+    """Formats an error of the parser as ``source:line: reason``, for a text that begins at ``first_line`` of its
+    source."""
     if isinstance(error, RecursionError):
         return f"{source}: not YAML: nested too deeply"
     if isinstance(error, yaml.reader.ReaderError):

@@ -32,7 +32,7 @@ def utf16_length(text: str) -> int:
 
 
 def truncate(text: str, limit: int) -> str:
-    """At most ``limit`` UTF-16 code units. A truncated text ends with an ellipsis."""
+    """Shortens a text to at most ``limit`` UTF-16 code units. A truncated text ends with an ellipsis."""
     if utf16_length(text) <= limit:
         return text
     return text.encode("utf-16-le")[: 2 * (limit - 1)].decode("utf-16-le", "ignore") + ELLIPSIS
@@ -44,7 +44,8 @@ def truncate_line(text: str, limit: int) -> str:
 
 
 def quote_line(text: str, limit: int) -> str:
-    """Foreign text as the end of a sentence. It has no backticks, because they mark the commands of Pullback."""
+    """Prepares foreign text as the end of a sentence. The result has no backticks, because they mark the commands of
+    Pullback."""
     return truncate_line(text.replace("`", "'"), limit).rstrip(".")
 
 
@@ -55,7 +56,7 @@ def abridge(names: Sequence[object], limit: int) -> str:
 
 
 def truncate_bytes(text: str, max_bytes: int) -> str:
-    """At most ``max_bytes`` of UTF-8. A truncated text ends with an ellipsis."""
+    """Shortens a text to at most ``max_bytes`` of UTF-8. A truncated text ends with an ellipsis."""
     content = text.encode()
     if len(content) <= max_bytes:
         return text

@@ -8,6 +8,7 @@ _PARTS = re.compile(r"(?:([^:/?#]+):)?(?://([^/?#]*))?([^?#]*)\??([^#]*)#?(.*)",
 
 
 def split_url(url: str) -> SplitResult:
-    """``urlsplit`` raises an error for a placeholder such as ``http://[loadtester]/``."""
+    """Splits any text into the parts of a URL. ``urlsplit`` raises an error for a placeholder such as
+    ``http://[loadtester]/``."""
     (parts,) = _PARTS.findall(url)[:1]
     return SplitResult(*parts)

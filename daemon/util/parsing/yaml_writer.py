@@ -12,7 +12,7 @@ import yaml
 
 
 class Dumper(yaml.SafeDumper):
-    """A text gets quotes if a resolver gives it another type."""
+    """A YAML dumper that quotes each text which some reader would take for another type."""
 
 
 _NUMBER = r"[-+]?(?:0[xXoObB][0-9a-fA-F_]+|[._]*[0-9][0-9_]*(?:\.[0-9_]*)?(?:[eE][-+]?[0-9_]+)?)\Z"
@@ -33,7 +33,7 @@ class _BlockDumper(Dumper):
 
 
 def dump_with_blocks(document: object) -> str:
-    """A text of several lines keeps its lines."""
+    """Writes YAML in which a text of several lines is a block, so that it keeps its lines."""
     return str(yaml.dump(document, Dumper=_BlockDumper, sort_keys=False, width=1000))
 
 
