@@ -8,10 +8,10 @@ _OLD_ANNOTATIONS = {
     "pullback.dev/revision": "pullback.dev/release",
     "pullback.dev/suspended": "pullback.dev/stopped",
 }
-"""By their present names."""
+"""The first names of annotations, by their present names."""
 
 SUSPENSION = Renames({"for": "holders"})
-"""The JSON in the annotation ``pullback.dev/suspended``."""
+"""The renames within the JSON of the annotation ``pullback.dev/suspended``."""
 
 
 def read_annotation(annotations: Mapping[str, str], name: str) -> str | None:

@@ -18,7 +18,7 @@ _MAX_TEXT_LENGTH = 1000
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class EarlierFreeze:
-    """The annotations of one object."""
+    """The freeze annotations of one object."""
 
     uid: str
     request: Request
@@ -27,12 +27,13 @@ class EarlierFreeze:
     is_migrated: bool
 
     def dump_as_migrated(self) -> str:
-        """A value that still freezes for a replica of 0.12.0."""
+        """The value of the annotation with the mark that it is migrated. It still freezes for a replica of 0.12.0."""
         return json.dumps({"by": self.request.by, "reason": self.request.reason, "migrated": True})
 
 
 def read(document: Mapping[str, Any]) -> EarlierFreeze | None:
-    """An unreadable value freezes too."""
+    """Reads the freeze annotations of an object, or returns None if it has no freeze. An unreadable value freezes
+    too."""
     annotations = mapping(at(document, "metadata", "annotations"))
     if not annotations.get(ANNOTATION):
         return None

@@ -31,7 +31,8 @@ _KEYS: Mapping[Loan, tuple[str, ...]] = {
     loans.SELECTOR: ("pullback.dev/original-selector", "pullback.dev/diverted-from"),
 }
 _STILL_USED = (_SUSPENSION, _SKIPPED, *_GITOPS)
-"""These also say why the field is borrowed, and lose only their originals."""
+"""The annotations that stay when their mark is removed, because they also say why the field is borrowed. They lose only
+their originals."""
 _MAX_DEADLINE_DIGITS = 9
 
 
@@ -58,7 +59,7 @@ def read_mark(document: Json, loan: Loan, list_other_owners: Callable[[], Sized]
 
 
 def _read_originals(loan: Loan, stored: str) -> list[Any]:
-    """One original, or none if the annotation is not about this loan."""
+    """A list with the original value that an annotation has stored. Empty if the annotation is not about this loan."""
     field = loan.path[-1]
     fields = mapping(_decode(stored))
     match loan:
@@ -82,7 +83,7 @@ def _read_originals(loan: Loan, stored: str) -> list[Any]:
 
 
 def plan_removal(document: Json, loan: Loan) -> dict[str, str | None]:
-    """The annotations that leave no earlier mark of this loan."""
+    """The changes of annotations that leave no earlier mark of this loan."""
     removal: dict[str, str | None] = {}
     for key, stored in _find_stored(document, loan).items():
         if key not in _STILL_USED:

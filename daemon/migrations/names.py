@@ -52,7 +52,7 @@ ORIGINAL = Renames(below={
     "field": Renames(values={"destination": "backend", "backendRef": "backend"}),
     "replacedWith": Renames({"destination": "backend", "backendRef": "backend", "matches": "match"}),
 })
-"""An entry of ``status.originals`` of a ``Rollback``."""
+"""The renames within an entry of ``status.originals`` of a ``Rollback``."""
 
 CANARY_REVISION = Renames(below={
     "spec": Renames({"template": "templateHash"}),

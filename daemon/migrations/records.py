@@ -58,20 +58,22 @@ def _read_milestones(record: CanaryRevision) -> Milestones:
 
 
 def upgrade_changes(before: CanaryRevision, changed: Changes) -> Changes:
-    """The write that replaces ``finish`` must store the rules that were read from it."""
+    """Adds the closed rules to a write that replaces ``finish``. They can have been read from that field, so the write
+    must store them."""
     if "finish" in changed and before.finish is not None:
         return {"closed_rules": before.closed_rules, **changed}
     return changed
 
 
 def with_old_trigger(rollback: Mapping[str, Any]) -> dict[str, Any]:
-    """A ``Rollback`` that the first definition accepts. Its nearest trigger to a detection is ``Criteria``."""
+    """Gives a ``Rollback`` a trigger that the first definition accepts. Its nearest trigger to a detection is
+    ``Criteria``."""
     trigger = next((old for old, new in names.TRIGGERS.items() if new == rollback["spec"]["trigger"]), "Criteria")
     return {**rollback, "spec": {**rollback["spec"], "trigger": trigger}}
 
 
 def _upgrade_originals(originals: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Each route kind had its own form of these entries."""
+    """Gives the entries of ``status.originals`` their common form. In earlier releases, each route kind has its own."""
     upgraded: list[dict[str, Any]] = names.ORIGINAL.upgrade(originals)
     replaced_by_rule = collections.defaultdict(list)
     for before, entry in zip(originals, upgraded, strict=True):

@@ -17,7 +17,8 @@ class Renames:
     """The renames within fields, by their new names."""
 
     def upgrade(self, document: Any) -> Any:
-        """A copy with the new names. If a field is present under both names, the new one counts."""
+        """Returns a copy of the document with the new names. If a field is present under both names, the new one
+        counts."""
         if isinstance(document, list):
             return [one if isinstance(one, list) else self.upgrade(one) for one in document]
         if isinstance(document, str) and document in self.values:
@@ -34,7 +35,8 @@ class Renames:
         return upgraded
 
     def extend_removals(self, patch: Any) -> Any:
-        """A merge patch that removes a field must remove it under its old name too, or the old value counts again."""
+        """Extends a merge patch, so that it removes each field under its old name too. Otherwise the old value would
+        count again."""
         if not isinstance(patch, dict):
             return patch
         inner = {name: below.extend_removals(patch[name]) for name, below in self.below.items() if name in patch}

@@ -18,7 +18,8 @@ _PREFIXES = (_HOLDS + _LASTING, _NO_GATE + _LASTING, _HOLDS, _NO_GATE, _REPORTED
 
 
 def complete_check(check: CheckRecord) -> CheckRecord:
-    """The same object if it lacks nothing."""
+    """Adds the verdict, or the part of it, that the stored check of a detection lacks. Returns the same object if it
+    lacks nothing."""
     if check.gate not in {DETECTION_GATE, AFTER_ROLLBACK_GATE}:
         return check
     verdict = check.stored_verdict or _read_sentence(check.state, check.detail)
