@@ -155,7 +155,7 @@ class DetectionMode(enum.StrEnum):
 
 
 def _mode(value: Any) -> Any:
-    """YAML reads ``off`` as false."""
+    """Reads false as the mode ``off``, because YAML reads that word as false."""
     return DetectionMode.OFF if value is False else value
 
 
@@ -284,7 +284,8 @@ class GateSettings(Group):
         return self
 
     def profile_of(self, canary: Canary) -> GateProfileSettings:
-        """An unknown profile counts as the default, so that a misspelt name does not end the protection."""
+        """The settings of the canary's profile. An unknown profile counts as the default, so that a misspelt name does
+        not end the protection."""
         return self.profiles.get(canary.profile, self.profiles[DEFAULT_PROFILE])
 
     def build_profiles(
@@ -344,7 +345,7 @@ class GatewaySettings(Group):
 
     @property
     def key(self) -> str:
-        """Equal for entries that select the same pods in the same way."""
+        """A text that is equal for entries that select the same pods in the same way."""
         return f"{self.namespace}/" + ",".join(f"{name}={value}" for name, value in sorted(self.labels.items()))
 
 
@@ -415,7 +416,7 @@ class DetectionSettings(Group):
 
     @property
     def families(self) -> tuple[Family, ...]:
-        """Those of ``metrics``."""
+        """The metrics of requests that ``metrics`` names, as families."""
         return tuple(build_family(one.name, one.status_label, one.histogram) for one in self.metrics)
 
     @property

@@ -31,7 +31,7 @@ class Group(pydantic.BaseModel):
     @pydantic.model_validator(mode="before")
     @classmethod
     def _accept_empty(cls, values: Any) -> Any:
-        """YAML reads a group whose settings are all commented out as null."""
+        """Reads null as an empty group. YAML reads a group whose settings are all commented out as null."""
         return {} if values is None else values
 
 
@@ -129,8 +129,8 @@ class FileSecret:
         self._value = ""
 
     def read(self) -> str:
-        """The secret. While the file is unusable, for example during its replacement, the last secret; at first
-        empty."""
+        """Returns the secret. While the file is unusable, for example during its replacement, it returns the last one
+        that it has read, or an empty text."""
         try:
             status = self.path.stat()
             version = (status.st_mtime_ns, status.st_ino, status.st_size)
@@ -225,7 +225,7 @@ def import_kinds(package: str, path: Iterable[str]) -> dict[str, Any]:
 def parse_entries[K: Kind](
     entries: Mapping[str, Any], kinds: Mapping[str, K], setting: str
 ) -> dict[str, tuple[K, Any]]:
-    """The kind of each entry, and its options as an instance of that kind's ``Options``.
+    """Returns the kind of each entry, and its options as an instance of that kind's ``Options``.
 
     ``setting`` is the name of the setting that contains the entries. Raises ConfigurationError with all invalid fields.
     """
@@ -241,11 +241,13 @@ def parse_entries[K: Kind](
             got = f", got {entry['kind']!r}" if "kind" in entry else ""
             problems.append(f"{path}.kind: expected one of {', '.join(sorted(kinds))}{got}")
             continue
+
         try:
             options = {str(option): value for option, value in entry.items() if option != "kind"}
             parsed[name] = (kind, kind.Options.model_validate(options))
         except pydantic.ValidationError as error:
             problems += [f"{path}.{_describe(one, kind.Options)}" for one in error.errors(include_url=False)]
+
     raise_problems(problems)
     return parsed
 

@@ -18,13 +18,15 @@ _SHARED: dict[str, Any] = {
     "proof": {"window"},
     "follow_ups": {"helm", "gitops", "argocd_namespace"},
 }
-"""No URL, header or file, because they can contain credentials."""
+"""The settings that are copied into a namespace. They include no URL, header or file, because these can contain
+credentials."""
 _CHECK_OPTIONS = ("kind", "metric", "min", "max", "ratio")
 _CHANNEL_OPTIONS = ("kind", *SelectorOptions.model_fields)
 
 
 def write(settings: Settings, namespace: str) -> str:
-    """A configuration file. It omits defaults, so that commands of other versions can read it."""
+    """Returns the shared settings of a namespace as a configuration file. It omits defaults, so that commands of other
+    versions can read it."""
     document = settings.model_dump(mode="json", include=_SHARED, exclude_defaults=True)
     checks = {name: _pick(one, _CHECK_OPTIONS) for name, one in settings.gates.checks.items()}
     # Soak times and approvals apply to a pipeline only if they are set, so these keep values that equal a default.
@@ -41,7 +43,8 @@ def write(settings: Settings, namespace: str) -> str:
 
 
 def read(text: str, namespace: str) -> Settings:
-    """Everybody in the namespace can edit the text, so it must not make a command read a file or call a URL.
+    """Parses the shared settings of a namespace, and drops all others. Everybody in the namespace can edit the text, so
+    it must not make a command read a file or call a URL.
 
     Raises ConfigurationError.
     """
