@@ -22,7 +22,10 @@ def roll_back(ref: CanaryRef, text: str = IF_HARMFUL, reason: str = "harms-users
 
 
 def revert(canary: Canary, revisions: Sequence[CanaryRevision], condition: str = "") -> Advice:
-    """Without a command where ``pullback revert`` would refuse. ``condition`` begins with "If"."""
+    """Advises a revert, or the step that must take its place.
+
+    The advice has no command where ``pullback revert`` would refuse. ``condition`` begins with "If".
+    """
     command = ""
     log = canary.configuration
     if commit := config_maps.describe_commit(canary, log.list_needed_changes()):
@@ -44,7 +47,7 @@ def revert(canary: Canary, revisions: Sequence[CanaryRevision], condition: str =
 
 
 def _find_last_good(canary: Canary, revisions: Sequence[CanaryRevision], named: Sequence[CanaryRevision]) -> str:
-    """The version that ``pullback revert`` restores. Empty if none of the ``named`` records shows it."""
+    """Names the version that ``pullback revert`` restores. Returns "" if none of the ``named`` records shows it."""
     history = canary.configuration
     if history.serving and history.previous and history.serving.version.has_images_of(history.previous.version):
         return ""  # one record can stand for both
@@ -68,7 +71,7 @@ def end_rollback(canary: Canary, condition: str) -> Advice:
 
 
 def retry(canary: Canary, condition: str, *, is_rollback_active: bool) -> Advice:
-    """Releases a version again that was rolled back."""
+    """Advises how to release a version again that was rolled back."""
     if not canary.has_controller:
         return end_rollback(canary, condition)  # only a person or a new version ends its rollback
     # An active rollback stops the same revision again.
@@ -82,7 +85,7 @@ def overrule(canary: Canary) -> Advice:
 
 
 def finish(canary: Canary, text: str) -> tuple[Advice, ...]:
-    """Gives all requests to the new version, without the remaining steps of its release."""
+    """Advises how to give all requests to the new version, without the remaining steps of its release."""
     if canary.is_by_replicas:
         return (Advice(text),)
     if controller_of(canary).traits.copies_to_stable:

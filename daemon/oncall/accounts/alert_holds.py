@@ -18,7 +18,10 @@ _MAX_QUOTE_LENGTH = 200
 
 
 def has_lost_pause(canary: Canary) -> bool:
-    """A Rollout without a pause step needs ``spec.paused``. Argo CD and Flux restore it if Git states it."""
+    """Whether nothing can stop a Rollout that is under analysis.
+
+    A Rollout without a pause step needs ``spec.paused``. Argo CD and Flux restore that field if Git states it.
+    """
     controller = controller_of(canary)
     return canary.is_under_analysis and not (controller.traits.uses_gates or controller.can_stop(canary))
 
@@ -48,13 +51,14 @@ def _advise(alerts: Sequence[AlertPause], canary: Canary, weight: float | None, 
 
 
 def _quote(alerts: Sequence[AlertPause]) -> list[str]:
-    """One summary for each rule, because its alerts differ only in their labels."""
+    """Quotes one summary for each rule, because the alerts of a rule differ only in their labels."""
     summaries = {alert.alertname: quote_line(alert.summary, _MAX_QUOTE_LENGTH) for alert in alerts if alert.summary}
     return [f'{name} says: "{summary}".' for name, summary in sorted(summaries.items())[:_MAX_QUOTES]]
 
 
 def _describe_sighting(alerts: Sequence[AlertPause]) -> str:
-    """Alertmanager sends no end of a silenced alert, so Pullback knows only when it last saw the alert."""
+    """Says when Pullback last saw the alerts. It knows no more, because Alertmanager sends no end of a silenced
+    alert."""
     seen_at = max((alert.seen_at for alert in alerts if alert.seen_at), default=None)
     return f"was last seen at {seen_at:%Y-%m-%d %H:%MZ}" if seen_at else "fires"
 

@@ -12,7 +12,7 @@ from daemon.oncall.accounts import advice, releases, words
 
 
 def describe_older(alerts: Sequence[AlertPause], record: CanaryRevision) -> Account:
-    """Alerts from before the release still fire, and its promotion is near."""
+    """The account of alerts from before the release that still fire when its promotion is near."""
     names = sorted({alert.alertname for alert in alerts}) or ["an alert"]
     firing = f"{names[0]} fires" if len(names) == 1 else f"{len(names)} alerts fire"
     how = " or ".join(sorted({alert.suppression for alert in alerts} - {""}))
@@ -26,7 +26,7 @@ def describe_older(alerts: Sequence[AlertPause], record: CanaryRevision) -> Acco
 
 
 def describe_further(alert: AlertPause, canary: Canary, revisions: Sequence[CanaryRevision]) -> Account:
-    """Another alert follows the page after a promotion."""
+    """The account of another alert that follows the page after a promotion."""
     return Account(
         f"{canary.ref}: {alert.alertname} also fires after the promotion",
         "",
@@ -37,7 +37,7 @@ def describe_further(alert: AlertPause, canary: Canary, revisions: Sequence[Cana
 
 
 def describe_late(alert: AlertPause, canary: Canary) -> Account:
-    """An alert that has begun after a repair or a strike has outlasted the window of its rule."""
+    """The account of an alert that has begun after a repair or a strike, and has outlasted the window of its rule."""
     return Account(
         f"{canary.ref}: {alert.alertname} still fires after the promotion",
         "Users can be affected.",
@@ -48,7 +48,7 @@ def describe_late(alert: AlertPause, canary: Canary) -> Account:
 
 
 def describe_missed(missed: MissedAlert, canary: Canary) -> Account:
-    """The advice for ``canary`` comes first."""
+    """The account of a firing alert that has rolled no canary back. The advice for ``canary`` comes first."""
     if missed.reason == Reason.NAME_NOT_POLLED:
         return _describe_left_out(missed, canary)
     others = [ref for ref in missed.candidates if ref != canary.ref]

@@ -12,7 +12,7 @@ from daemon.traffic.controllers.kinds import controller_of
 
 
 class Remains(NamedTuple):
-    """The canary's workload now, and the cleanup of its rollback."""
+    """What remains of a canary after its rollback: its current workload, and the cleanup of that rollback."""
 
     workload: Workload | None = None
     cleanup: Cleanup | None = None
@@ -27,7 +27,10 @@ class Remains(NamedTuple):
 
 
 def explain_staying(canary: Canary, remains: Remains) -> tuple[str, Advice] | None:
-    """Why the pods do not end by themselves, and how to end them. None if they are gone, or about to go."""
+    """Explains why the canary's pods do not end by themselves, and how to end them.
+
+    Returns None if the pods are gone, or about to go.
+    """
     workload, cleanup = remains
     if workload is None or cleanup is None or remains.is_replaced or canary.is_under_analysis:
         return None
@@ -54,7 +57,10 @@ def _end_returned(canary: Canary, workload: Workload) -> Advice:
 
 
 def _scale_down(workload: Workload) -> str:
-    """A late paste must not empty the next release: Flagger would promote it, and scale stable to 0."""
+    """The command that scales the workload to 0, unless its revision has changed.
+
+    A late paste must not empty the next release: Flagger would promote it, and scale stable to 0.
+    """
     revision = "/metadata/annotations/deployment.kubernetes.io~1revision"
     guards = [{"op": "test", "path": revision, "value": workload.revision_number}] if workload.revision_number else []
     patch = json.dumps([*guards, {"op": "add", "path": "/spec/replicas", "value": 0}], separators=(",", ":"))
@@ -64,7 +70,10 @@ def _scale_down(workload: Workload) -> str:
 
 
 def advise_removal(canary: Canary, workload: Workload | None) -> Advice:
-    """It has no command that scales, because a route or the controller can still need the pods."""
+    """Advises how to remove the canary's pods.
+
+    The advice has no command that scales, because a route or the controller can still need the pods.
+    """
     if canary.has_controller:
         step = f"Find out why {canary.controller} has not scaled the canary down."
     else:
@@ -74,7 +83,7 @@ def advise_removal(canary: Canary, workload: Workload | None) -> Advice:
 
 
 def select_canary(canary: Canary, workload: Workload | None) -> str:
-    """The label selector of its pods. Empty if it is unknown."""
+    """The label selector of the canary's pods. Empty if it is unknown."""
     label = controller_of(canary).traits.revision_label
     return f"{label}={canary.revision}" if label else select(workload)
 

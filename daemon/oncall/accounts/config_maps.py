@@ -1,4 +1,4 @@
-"""What to say about the ConfigMaps of a release. It names their keys, and never their values."""
+"""What to say about the ConfigMaps of a release. The texts name their keys, and never their values."""
 
 import dataclasses
 import datetime
@@ -19,7 +19,10 @@ from daemon.traffic.controllers.kinds import controller_of
 
 
 def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Account:
-    """A rollback takes the requests from the canary, but not its ConfigMaps from stable."""
+    """Adds the ConfigMaps that the release has changed to the account of its rollback.
+
+    A rollback takes the requests from the canary, but not its ConfigMaps from stable.
+    """
     history = canary.configuration
     stopped = history.find_at(record.revision, record.started_at)
     if stopped is None or not stopped.has_new_content:
@@ -36,7 +39,8 @@ def add_to_rollback(account: Account, record: Rollback, canary: Canary) -> Accou
 
 
 def describe_promoted(canary: Canary, revisions: Sequence[CanaryRevision]) -> str:
-    """For a version that fails after its promotion. Empty if nothing shows a change of its configuration."""
+    """Says which configuration a version has changed, if it fails after its promotion. Empty if nothing shows a
+    change."""
     promoted = canary.configuration.find(canary.release)
     tracked = compare_tracked(canary, revisions)
     sentences = []
@@ -57,7 +61,7 @@ def _name_tracked(canary: Canary, kind: str) -> str:
 
 
 def describe_left(canary: Canary) -> str:
-    """Empty unless a ConfigMap still has the content of a stopped or undone release."""
+    """Says that a ConfigMap still has the content of a stopped or undone release. Empty if none has."""
     leftover = canary.configuration.leftover
     if leftover is None or leftover.replaced_at is not None:
         return ""
@@ -72,7 +76,7 @@ def _describe_deleted(changes: Sequence[ConfigChange]) -> str:
 
 
 def add_left(account: Account, canary: Canary) -> Account:
-    """For the news that the earlier pod template is back."""
+    """Adds the configuration that a release has left behind to the news that the earlier pod template is back."""
     if not (left := describe_left(canary)):
         return account
     title = f"{account.title}, without its configuration"
@@ -99,7 +103,10 @@ def advise_restore(canary: Canary) -> Advice:
 
 
 def describe_pods(canary: Canary, stable: Workload | None) -> tuple[str, Advice] | None:
-    """None unless stable pods have started with the content of a stopped or undone release."""
+    """Names the stable pods that have started with the content of a stopped or undone release, and advises a step.
+
+    Returns None if there are no such pods.
+    """
     leftover = canary.configuration.leftover
     if leftover is None or not leftover.pods:
         return None
@@ -111,7 +118,10 @@ def describe_pods(canary: Canary, stable: Workload | None) -> tuple[str, Advice]
 
 
 def _build_restart(canary: Canary, pods: Sequence[str], before: datetime.datetime, stable: Workload | None) -> str:
-    """Deleted pods all stop at once, so the controller replaces them in turn if users need their capacity."""
+    """The command that restarts these stable pods.
+
+    Deleted pods all stop at once, so the controller replaces them in turn if users need their capacity.
+    """
     namespace = canary.workload_namespace
     if stable is not None and can_stop(pods, stable.ready_replicas, canary.configuration, spare=1):
         return f"kubectl delete pod {shlex.join(pods)} -n {namespace} --ignore-not-found"

@@ -24,7 +24,7 @@ _REMEDIES = {
 
 
 def name_outcome(failure: ControllerFailure, analysis: CanaryRevision | None) -> str:
-    """It follows the version in a title."""
+    """Says how the release has ended, in words that follow the version in a title."""
     if failure.kind is FailureKind.DEADLINE and analysis is not None and analysis.pod_start is not None:
         return "did not start"
     return _OUTCOMES.get(failure.kind, "was rolled back")
@@ -42,7 +42,7 @@ def advise(failure: ControllerFailure, analysis: CanaryRevision | None, canary: 
 
 
 def describe_failed_promotion(record: Rollback, canary: Canary, revisions: Sequence[CanaryRevision]) -> Account:
-    """The canary's pods work, and those of stable do not start with the same template."""
+    """The account of a promotion in which the canary's pods work, and stable's do not start with the same template."""
     version = words.name_version(record)
     analysis = find_analysis(record, revisions)
     repair = Advice("Repair the stable pods. This command shows more.", pod_starts.describe_object(canary))

@@ -14,7 +14,7 @@ def describe(ref: CanaryRef, news: str, why: str) -> Account:
 
 
 def describe_unknown(ref: CanaryRef, news: str, why: str, check: str) -> Account:
-    """Pullback no longer follows the trouble, and has not seen it end."""
+    """The account of trouble that Pullback no longer follows, and has not seen end."""
     return Account(f"{ref}: {news}", "", why, (Advice(check),), is_warning=True)
 
 
@@ -25,14 +25,20 @@ def describe_replacement(successor: CanaryRevision) -> Account:
 
 
 def describe_promotion_in_outage(successor: CanaryRevision) -> Account:
-    """The cause can have been a dependency, which no version repairs."""
+    """The account of a promotion during an outage.
+
+    It claims no recovery, because the cause can have been a dependency, which no version repairs.
+    """
     news = f"{words.name_version(successor)} has replaced the pods that failed"
     why = "Pullback no longer follows that outage, and has not seen it end."
     return describe_unknown(successor.canary, news, why, "Check whether the service is well.")
 
 
 def describe_recovery(page: Rollback, record: CanaryRevision, canary: Canary) -> Account | None:
-    """None unless the cause of a ``page`` after the promotion has passed while users still get that version."""
+    """The account of the end of a ``page`` after the promotion.
+
+    Returns None unless the cause of the page has passed while users still get that version.
+    """
     if not (page.is_finished and is_page_after_promotion(page)) or page.requested_by == UNDONE_REVERT:
         return None
     if canary.noted_alerts or canary.promotion_failed:
@@ -40,6 +46,7 @@ def describe_recovery(page: Rollback, record: CanaryRevision, canary: Canary) ->
     ended_at = bake_failures.find_end(page, [record])
     if ended_at is None:
         return None
+
     if page.alert is not None:
         news = f"The alert {page.alert.labels.get('alertname', '')} had ended"
     else:

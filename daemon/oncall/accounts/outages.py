@@ -35,7 +35,7 @@ def describe_harm(outage: Outage, other_service: str = "") -> str:
 
 
 def describe_restricted(outage: Outage, canary: Canary) -> Account | None:
-    """None unless the outage holds the release, or has caused a strike."""
+    """The account of an outage that holds the release, or has caused a strike. None for any other outage."""
     if outage.phase is OutagePhase.HELD:
         state = "is held"
         why = "The canary or a dependency can be the cause."
@@ -47,6 +47,7 @@ def describe_restricted(outage: Outage, canary: Canary) -> Account | None:
         why = "The canary has a strike, which shows whether it is the cause."
     else:
         return None
+
     return Account(
         f"{canary.ref} {state}, because the whole service is worse than before the release",
         describe_harm(outage),
@@ -57,10 +58,11 @@ def describe_restricted(outage: Outage, canary: Canary) -> Account | None:
 
 
 def describe_lasting(record: CanaryRevision, canary: Canary) -> Account | None:
-    """None unless the release has an outage that Pullback has not ended in time."""
+    """The account of an outage during the release that Pullback has not ended in time. None if there is none."""
     memory = read_verdict(record).memory
     if (outage := memory.outage) is None or not outage.needs_person or not canary.is_under_analysis:
         return None
+
     first = CHECK_DEPENDENCIES
     if outage.is_peak:
         doubt = "The requests jumped as it began, so the service may need the canary's pods."
@@ -77,6 +79,7 @@ def describe_lasting(record: CanaryRevision, canary: Canary) -> Account | None:
         doubt = _CANNOT_TELL
     else:
         doubt = "Pullback has no evidence that users would be better off without the canary."
+
     return Account(
         f"{canary.ref} fails during its release, and was not rolled back",
         describe_harm(outage),
@@ -108,7 +111,10 @@ def describe_broken_stable(outage: Outage, record: CanaryRevision, canary: Canar
 
 
 def describe_neighbor(neighbor: NeighborOutage, release: CanaryRef, canary: Canary, limit: TrafficLimit) -> Account:
-    """The advice for ``release`` comes first. ``canary`` and ``limit`` are its own."""
+    """The account of another service that fails since ``release`` got more traffic.
+
+    The advice for ``release`` comes first. ``canary`` and ``limit`` belong to that release.
+    """
     is_held = controller_of(canary).can_stop(canary)
     names = sorted({release.name, *neighbor.releases}, key=lambda name: (name != release.name, name))
     if len(names) == 1:
@@ -116,17 +122,20 @@ def describe_neighbor(neighbor: NeighborOutage, release: CanaryRef, canary: Cana
     else:
         subject = f"the canaries of {', '.join(names)}"
         short_subject = f"{len(names)} canaries"
+
     steps = []
     for ref in (CanaryRef(release.namespace, name) for name in names):
         steps.append(advice.roll_back(ref, f"If {ref.name} breaks {neighbor.name}, roll it back.", "breaks-its-caller"))
         if is_held or ref != release:
             steps.append(Advice("Otherwise, resume its release.", pullback_command("resume", ref)))
+
     if not is_held:
         course = f"does not roll back. Nothing holds the weight of {release.name}."
     elif any(obstacle.cause is not Cause.SUSPICION for obstacle in limit.obstacles):
         course = f"only holds the weight. {releases.describe_outlook(limit, f'The release of {release.name}')}"
     else:
         course = f"only holds the weight, until {neighbor.name} is well or you decide."
+
     return Account(
         f"{release.namespace}/{neighbor.name} fails since {short_subject} got more traffic",
         describe_harm(neighbor.outage, neighbor.name),
@@ -148,7 +157,10 @@ def describe_empty_routes(ref: CanaryRef, problems: Sequence[str], step: Advice 
 
 
 def advise_on_stable(canary: Canary, stable: Workload | None) -> Advice:
-    """If stable has ready pods, or none are wanted, the fault is in a manifest."""
+    """The step for a route that leads to no ready stable pod.
+
+    If stable has ready pods, or none are wanted, the fault is in a manifest.
+    """
     if stable is None or stable.ready_replicas or not stable.replicas:
         return START_PODS
     return Advice("Find out why no stable pod is ready.", canary_pods.list_pods(canary_pods.select(stable), canary))
@@ -172,7 +184,10 @@ def _say_recovered(outage: Outage) -> str:
 
 
 def put_into_past(account: Account, outage: Outage, record: Rollback) -> Account:
-    """The reason of the detection is in the present tense, and guesses at what the requests have shown since."""
+    """Tells the cause of a rollback by the detection in the past tense.
+
+    The reason of the detection is in the present tense, and guesses at what the requests have shown since.
+    """
     past = words.split_evidence(f"before the rollback, {outage.evidence}")
     return dataclasses.replace(account, why=past) if record.trigger is Trigger.DETECTION else account
 
@@ -185,9 +200,11 @@ def add_to_rollback(
     workload: Workload | None,
     revisions: Sequence[CanaryRevision],
 ) -> Account:
-    """Stable was harmed too, so 0% alone does not mean that users are well."""
+    """Adds an outage to the account of a rollback. Stable was harmed too, so 0% alone does not mean that users are
+    well."""
     if outage.phase is OutagePhase.TOLERATED and not outage.is_real:
         return account
+
     past = put_into_past(account, outage, record)
     remains = canary_pods.Remains(workload, record.cleanup)
     if outage.phase is OutagePhase.RECOVERED:
@@ -196,6 +213,7 @@ def add_to_rollback(
         stopped = remaining_harm.StoppedRelease(newest(revisions), revisions, remains)
         result = remaining_harm.describe(outage, canary, stopped)
         return dataclasses.replace(result, why=f"{result.why} {past.story}")
+
     why = account.why
     steps = [CHECK_DEPENDENCIES, *remaining_harm.ship(canary, is_rollback_active=not record.is_finished)]
     if outage.symptom.is_undivided and outage.follows_weight:
@@ -205,6 +223,7 @@ def add_to_rollback(
         reason, removal = staying
         why = f"{why} {reason}"
         steps = [removal, *steps]
+
     progress = "was rolled back" if record.timeline.zeroed_at else "is being rolled back"
     return Account(
         f"{canary.ref}: {words.name_version(record)} {progress} in an outage of the whole service",

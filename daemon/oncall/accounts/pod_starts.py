@@ -26,7 +26,7 @@ _CAUSES_IN_LOG = frozenset({StartCause.CRASH, StartCause.MEMORY, StartCause.KILL
 
 
 def describe_stuck(pods: NewPods | None, record: CanaryRevision | None, canary: Canary) -> Account | None:
-    """None unless the pods have a fault, or the deadline has passed."""
+    """The account of a stuck release. None unless the new pods have a fault, or the progress deadline has passed."""
     if pods and pods.record and pods.start and (pods.start.is_fault or canary.is_past_deadline):
         return _describe_fault(pods, pods.record, pods.start, canary)
     return _describe_overdue(record, canary) if record is not None and canary.is_past_deadline else None
@@ -50,7 +50,7 @@ def _describe_fault(pods: NewPods, record: CanaryRevision, start: PodStart, cana
 
 
 def _describe_overdue(record: CanaryRevision, canary: Canary) -> Account:
-    """A Rollout has passed its deadline, and no new pod shows why."""
+    """The account of a Rollout that has passed its deadline, although no new pod shows why."""
     cause = "The cause is unknown."
     stable = canary.own_stable_workload
     if stable is not None and stable.creation_failure:
@@ -74,7 +74,8 @@ def describe_end(record: CanaryRevision, *, is_replaced: bool) -> Account:
 
 
 def advise_after_failure(record: CanaryRevision, start: PodStart) -> Advice:
-    """The pods are gone, so only what Pullback has kept can show more."""
+    """The step after a release whose pods did not start. The pods are gone, so only what Pullback has kept shows
+    more."""
     remedy = _REMEDIES.get(start.cause, "If the pods only start slowly, raise progressDeadlineSeconds.")
     if not start.config_map:
         return Advice(remedy)
@@ -85,7 +86,7 @@ def advise_after_failure(record: CanaryRevision, start: PodStart) -> Advice:
 
 
 def describe_object(canary: Canary) -> str:
-    """The command that shows the status and the Events of its ``Canary`` or ``Rollout``."""
+    """The command that shows the status and the Events of the canary's ``Canary`` or ``Rollout``."""
     kind = canary.object_kind.kind.lower()
     return shlex.join(["kubectl", "describe", kind, canary.object_ref.name, "-n", canary.ref.namespace])
 
@@ -108,6 +109,7 @@ def _give_up(canary: Canary) -> Advice:
 
 
 def inspect(pods: NewPods, remedy: str) -> Advice:
+    """Advises ``remedy``, with the command that shows why the new pods do not start."""
     start = pods.start
     shown = "more"
     if start is not None and start.cause in _CAUSES_IN_LOG:

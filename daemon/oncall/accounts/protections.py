@@ -15,7 +15,10 @@ def describe_removed_webhooks(canary: Canary) -> Account:
 
 
 def describe_ended(canary: Canary, options: str) -> Account:
-    """``options`` are those of ``pullback protect`` that restore the protection as it was."""
+    """The account of a canary that has lost its protection.
+
+    ``options`` are those of ``pullback protect`` that restore the protection as it was.
+    """
     pause = "" if canary.is_paused else " It has no pause and no freeze now."
     return Account(
         f"{canary.ref} is no longer protected",

@@ -12,7 +12,11 @@ from daemon.oncall.accounts import advice, words
 
 
 def explain(outage: Outage, canary: Canary, revisions: Sequence[CanaryRevision]) -> tuple[str, Advice] | None:
-    """The next release has ended its bake early, so nothing else would name it."""
+    """Names the stable version as a possible cause, with a revert, if the outage began in its bake. Returns None if
+    not.
+
+    The next release has ended that bake early, so nothing else would name the version.
+    """
     stable = find_baking_stable(revisions, outage.since)
     if stable is None:
         return None

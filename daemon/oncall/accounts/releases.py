@@ -21,7 +21,7 @@ NOT_HELD = "Nothing holds the weight."
 
 
 def describe_outlook(limit: TrafficLimit, subject: str = "The release") -> str:
-    """When the release continues, in view of all its restrictions. Empty if none stops it."""
+    """Says when the release continues, in view of all its restrictions. Empty if none stops it."""
     if not limit.obstacles:
         return ""
     first = limit.obstacles[0]
@@ -32,12 +32,12 @@ def describe_outlook(limit: TrafficLimit, subject: str = "The release") -> str:
 
 
 def describe_share(record: CanaryRevision) -> str:
-    """Empty if no weight is recorded."""
+    """Says which share of the requests the canary has. Empty if no weight is recorded."""
     return f"The canary has {record.weights[-1].weight:g}% of the requests." if record.weights else ""
 
 
 def describe_end(title: str) -> Account:
-    """For the notice that closes an incident."""
+    """The account for the notice that closes an incident."""
     return Account(title, "", "Pullback closes this incident.")
 
 
@@ -53,7 +53,7 @@ def explain_hold(canary: Canary, cause: Cause, evidence: str) -> str:
 
 
 def advise_on_hold(ref: CanaryRef, outlook: str) -> tuple[Advice, Advice]:
-    """``outlook`` says how the hold ends without a person."""
+    """The two steps for a hold: roll back, and resume. ``outlook`` says how the hold ends without a person."""
     return (
         advice.roll_back(ref, f"{outlook} You can also roll it back now."),
         Advice("If this is expected, let the release continue.", pullback_command("resume", ref)),
@@ -89,7 +89,7 @@ def describe_stuck_pods(verdict: CanaryVerdict, canary: Canary) -> Account:
 
 
 def describe_unreached(verdict: CanaryVerdict, canary: Canary) -> Account:
-    """Of a strike that lasts until a person decides."""
+    """The account of a canary that no request reaches. Its strike lasts until a person decides."""
     users = "The canary loses its traffic until you decide."
     if canary.strikes_at_first_step or not can_hold(canary):
         users = "Users can be affected: the canary keeps a part of its weight, and answers no request."
@@ -122,7 +122,7 @@ def describe_suspicion(verdict: CanaryVerdict, record: CanaryRevision, canary: C
 
 
 def describe_doubt(verdict: CanaryVerdict, record: CanaryRevision, canary: Canary, limit: TrafficLimit) -> Account:
-    """A finding that holds the release no longer."""
+    """The account of a finding that no longer holds the release."""
     if verdict.is_unjudged:
         doubt = "cannot be judged"
     else:
@@ -181,12 +181,18 @@ def describe_skipped_stage(ref: CanaryRef, note: str) -> Account:
 
 
 def explain_gate(detail: str, *, is_paused: bool = False) -> str:
-    """The detail of a pause ends with the words of a person, and that of another cause can end with a command."""
+    """Turns the detail of a gate into a sentence, without the command that it can end with.
+
+    The detail of a pause ends with the words of a person, so it stays whole.
+    """
     return words.sentence(detail if is_paused else words.without_command(detail))
 
 
 def explain_missing_approval(reason: str, detail: str) -> str:
-    """An approval stays on the canary after its release. To the next release, it is the same as none."""
+    """Says why a release counts as not approved.
+
+    An approval stays on the canary after its release. To the next release, it is the same as none.
+    """
     is_left_over = reason in {Reason.APPROVAL_OF_ANOTHER_REVISION, Reason.APPROVAL_USED}
     return "This release is not approved yet." if is_left_over else explain_gate(detail)
 

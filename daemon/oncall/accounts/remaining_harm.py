@@ -18,18 +18,20 @@ from daemon.oncall.accounts import advice, canary_pods, config_maps, failed_buil
 from daemon.rollback.policy.messages import revert_command
 
 _GOOD_FAILED_SHARE = 0.02
-"""The usual errors of many services. A version with more is no way out."""
+"""The largest share of failed requests that a good version has: the usual errors of many services. A version with more
+is no way out."""
 
 
 class StoppedRelease(NamedTuple):
-    """``record`` is that of the release that was rolled back."""
+    """A release that was rolled back, and what is known of the service since. ``record`` is the record of that
+    release."""
 
     record: CanaryRevision | None = None
     revisions: Sequence[CanaryRevision] = ()
     remains: canary_pods.Remains = canary_pods.Remains()
     stable: Workload | None = None
     is_last: bool = True
-    """No other release has followed."""
+    """Whether no other release has followed."""
 
 
 def describe(outage: Outage, canary: Canary, stopped: StoppedRelease) -> Account:
@@ -47,7 +49,7 @@ def describe(outage: Outage, canary: Canary, stopped: StoppedRelease) -> Account
 
 
 def advise_sooner_end(canary: Canary) -> tuple[Advice, ...]:
-    """For a release that runs while users are harmed."""
+    """Advises how to end the harm sooner, for a release that runs while users are harmed."""
     if not canary.is_under_analysis or canary.analysis_skipped is not None:
         return (Advice("Wait while the promotion replaces the stable pods."),)
     if canary.is_way_back:
@@ -65,7 +67,10 @@ def _list_known_causes(canary: Canary, stopped: StoppedRelease) -> Iterator[tupl
 
 
 def _explain_failed_stable(stopped: StoppedRelease) -> Iterator[tuple[str, Advice]]:
-    """A pipeline can go on after the rollback. Flagger creates a deleted primary again from the failed template."""
+    """Yields the cause and the step if the stable Deployment has got the version that was rolled back.
+
+    A pipeline can go on after the rollback. Flagger creates a deleted primary again from the failed template.
+    """
     record = stopped.record
     stable = stopped.stable
     if record is None or stable is None or not stopped.is_last:
@@ -78,7 +83,10 @@ def _explain_failed_stable(stopped: StoppedRelease) -> Iterator[tuple[str, Advic
 
 
 def _explain_shrunk_stable(canary: Canary, stopped: StoppedRelease) -> Iterator[tuple[str, Advice]]:
-    """An autoscaler takes pods from stable while the canary has a part of the requests."""
+    """Yields the cause and the step if stable has fewer pods than it had during the release.
+
+    An autoscaler takes pods from stable while the canary has a part of the requests.
+    """
     record = stopped.record
     stable = stopped.stable
     if record is None or stable is None:
@@ -94,7 +102,11 @@ def _explain_shrunk_stable(canary: Canary, stopped: StoppedRelease) -> Iterator[
 
 
 def _guess(outage: Outage, canary: Canary, stopped: StoppedRelease) -> tuple[str, list[Advice]]:
-    """A ConfigMap that is mounted as a volume changes in pods that keep running."""
+    """The explanation and the steps if no cause of the harm is known.
+
+    Leftover configuration is a suspect, because a ConfigMap that is mounted as a volume changes in pods that keep
+    running.
+    """
     steps = [advice.CHECK_DEPENDENCIES]
     workload = stopped.remains.workload
     if stopped.remains.is_replaced:
@@ -107,6 +119,7 @@ def _guess(outage: Outage, canary: Canary, stopped: StoppedRelease) -> tuple[str
             "The canary's pods are gone. The cause may be a dependency, or something that the release has left behind."
         )
         steps += ship(canary, is_rollback_active=False) if stopped.is_last and _was_good(stopped.record) else ()
+
     if promotion := recent_promotion.explain(outage, canary, stopped.revisions):
         suspicion, revert = promotion
         why = f"{suspicion} {why}"
@@ -118,7 +131,10 @@ def _guess(outage: Outage, canary: Canary, stopped: StoppedRelease) -> tuple[str
 
 
 def _was_good(record: CanaryRevision | None) -> bool:
-    """By its own requests. A verdict that fails only for an outage says nothing against them."""
+    """Whether the canary's own requests show that the version was good.
+
+    A verdict that fails only for an outage says nothing against those requests.
+    """
     verdict = read_verdict(record)
     sums = verdict.memory.sums
     is_blamed = verdict.state in {VerdictState.FAILING, VerdictState.SUSPECT} and verdict.memory.outage is None
@@ -126,7 +142,10 @@ def _was_good(record: CanaryRevision | None) -> bool:
 
 
 def ship(canary: Canary, *, is_rollback_active: bool) -> tuple[Advice, ...]:
-    """Stable does not recover by itself from a migration, or from a fault that the new version corrects."""
+    """Advises how to release the rolled-back version after all.
+
+    Stable does not recover by itself from a migration, or from a fault that the new version corrects.
+    """
     condition = "If this version is a fix, or has run a migration"
     retry = advice.retry(canary, condition, is_rollback_active=is_rollback_active)
     return (retry, *advice.finish(canary, "Then, to skip its steps, finish the release."))

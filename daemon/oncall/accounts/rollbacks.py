@@ -24,31 +24,31 @@ from daemon.traffic.controllers.kinds import controller_of
 from daemon.util.parsing.text import truncate_line
 
 _MAX_QUOTE_LENGTH = 300
-"""Of a text from an alert or a person. The next step must still fit into a page."""
+"""The length at which a text from an alert or a person is cut. The next step must still fit into a page."""
 _ENDED = frozenset({CanaryPhase.FAILED, CanaryPhase.AT_ZERO})
 _PROMOTED = frozenset({CanaryPhase.FINALISING, CanaryPhase.SUCCEEDED})
 """Phases in which the stable version has the new template and all requests."""
 AT_ZERO = "The routes are at 0%."
-"""All that is known before the proof: a proxy can lag, and a Service can reach the pods without a route."""
+"""All that Pullback can say before the proof: a proxy can lag, and a Service can reach the pods without a route."""
 _IF_WRONG = "If this version is not at fault"
 
 
 class CanaryFacts(NamedTuple):
-    """What the record of a rollback does not say."""
+    """What the account of a rollback needs to know, and its record does not say."""
 
     weight: float | None = None
-    """Of the canary now. None if it is unknown."""
+    """The canary's current weight. None if it is unknown."""
     revisions: Sequence[CanaryRevision] = ()
     stable_version: str = ""
     can_revert: bool = True
     is_live: bool = False
-    """The reader sees the present state. A message can be minutes old when a person pastes its command."""
+    """Whether the reader sees the present state. A message can be minutes old when a person pastes its command."""
     workload: Workload | None = None
     stable: Workload | None = None
     rollbacks: Sequence[Rollback] = ()
     revert_target: str = ""
     has_harm_page: bool = False
-    """The reader also gets the account of the harm after the rollback."""
+    """Whether the reader also gets the account of the harm after the rollback."""
     unread_paths: str = ""
 
 
@@ -67,6 +67,7 @@ def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Acc
         account = config_maps.add_to_rollback(_describe_progress(record, canary, facts), record, canary)
         account = account if facts.has_harm_page else failed_builds.add_to_rollback(account, canary)
         account = dataclasses.replace(account, advice=_offer_overrule(account.advice, record, canary, facts))
+
     will_skip = canary.is_under_analysis and canary.skips_analysis and canary.analysis_skipped is None
     if record.is_finished or not will_skip:
         return account
@@ -76,7 +77,10 @@ def describe(record: Rollback, canary: Canary | None, facts: CanaryFacts) -> Acc
 def _offer_overrule(
     steps: tuple[Advice, ...], record: Rollback, canary: Canary, facts: CanaryFacts
 ) -> tuple[Advice, ...]:
-    """After a second rollback, a plain retry would end the same way. Without a controller, each retry overrules."""
+    """Replaces the retry among ``steps`` with an overrule, if the detection has rolled this version back before.
+
+    After a second rollback, a plain retry would end the same way. Without a controller, each retry overrules.
+    """
     findings = overrules.list_findings(canary, facts.workload, facts.rollbacks, facts.revisions)
     if not canary.has_controller or record.name not in [finding.name for finding in findings[1:]]:
         return steps
@@ -133,12 +137,15 @@ def describe_cause(rollback: Rollback | RollbackRequest) -> str:
 
 
 def quote_request(rollback: Rollback | RollbackRequest) -> str:
-    """The person who has requested a rollback, and their reason."""
+    """Names the person who has requested a rollback, and quotes their reason."""
     return f"Requested by {rollback.requested_by}: {rollback.reason}" if rollback.requested_by else rollback.reason
 
 
 def _quote_alert(alert: AlertRecord) -> str:
-    """Most rules have their measured value in the description, and some in the summary."""
+    """Quotes the summary and the description of an alert.
+
+    Most rules have their measured value in the description, and some in the summary.
+    """
     summary = truncate_line(alert.annotations.get("summary", ""), _MAX_QUOTE_LENGTH)
     # Older rules call it "message". Many published ones end it with all labels of the alert.
     description = alert.annotations.get("description") or alert.annotations.get("message", "")
@@ -183,7 +190,7 @@ def _describe_past(record: Rollback, version: str) -> Account:
 
 
 def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
-    """A rollback that needs no help."""
+    """The account of a rollback that needs no help."""
     version = _name(record, canary)
     weight = facts.weight
     would_overrule = record.trigger is Trigger.DETECTION and canary.has_controller
@@ -235,7 +242,7 @@ def _describe_progress(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
 
 
 def _describe_zero(record: Rollback, canary: Canary, stable_version: str) -> tuple[str, str]:
-    """The end of the title, and what users get."""
+    """The end of the title and the sentence about users, for a canary that is at 0%."""
     version = _name(record, canary)
     if canary.referenced_pods:
         return ", but other pods still run it", f"Users can still get {version}."
@@ -252,7 +259,7 @@ def _describe_zero(record: Rollback, canary: Canary, stable_version: str) -> tup
 
 
 def _describe_escalation(record: Rollback, canary: Canary, facts: CanaryFacts) -> Account:
-    """A rollback that needs a person."""
+    """The account of a rollback that needs a person."""
     if record.requested_by == UNDONE_REVERT:
         return describe_undone_revert(record, name_reverted_workload(canary), record.version or "the reverted version")
     if record.failure is not None and canary.promotion_failed and canary.revision == record.revision:
@@ -280,6 +287,7 @@ def _describe_escalation(record: Rollback, canary: Canary, facts: CanaryFacts) -
         step = set_to_zero(canary, facts.unread_paths)
     else:
         step = _look_for_requests(record, canary, facts.workload)
+
     obstacle = words.sentence(words.without_command(without_reason(record.message)))
     why = f"{obstacle} {describe_cause(record)}".strip()
     return Account(f"{record.canary}: {title}", users, why, (step,), affects_users=bool(weight))
@@ -315,6 +323,7 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
     title = f"{record.canary}: {version} fails after its promotion"
     if record.is_finished and canary.revision != record.revision:
         return Account(title, "Another release has followed.", describe_cause(record))
+
     has_all = canary.phase in _PROMOTED or is_same_weight(facts.weight or 0.0, FULL_PERCENT)
     traffic = f"all requests go to {version}" if has_all else f"stable runs {version} too"
     if pods := config_maps.describe_pods(canary, facts.stable):
@@ -326,6 +335,7 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         why = f"{left} {describe_cause(record)}"
         step = advice.revert(canary, facts.revisions)
         return Account(title, f"Users are affected: {traffic}.", why, (step,), affects_users=True)
+
     is_older = follows_broken_version(canary, facts.revisions) or record.tells_of_older_trouble
     if (is_older or is_recorded_undo(canary, facts.revisions)) and count_earlier_pods(canary, facts.stable):
         return _describe_unfinished_update(record, canary, facts.stable)
@@ -339,6 +349,7 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         outlook = "The promotion has begun, so only a revert helps."
         condition = ""
         steps = []
+
     revert = advice.revert(canary, facts.revisions, condition)
     if revert.command and not facts.can_revert:
         revert = Advice("Revert the release in Git or in the Helm values.")
@@ -348,6 +359,7 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         steps.append(
             Advice(f"If {doubt}, end the rollback. No request moves.", pullback_command("release", canary.ref))
         )
+
     return Account(
         f"{record.canary} still fails: {version} has not ended the earlier trouble" if is_unended else title,
         f"Users are affected: {traffic}.",

@@ -22,7 +22,7 @@ _REPLACEMENTS = {
 
 
 def describe_loss(verdict: CanaryVerdict, canary: Canary, others: Sequence[CanaryRef] = ()) -> Account:
-    """``others`` have lost sight at about the same time."""
+    """The account of a canary that Pullback cannot read. It has lost sight of ``others`` at about the same time."""
     sight = verdict.memory.sight
     ref = canary.ref
     why = f"Pullback cannot judge the canary: {sight.evidence}."
@@ -43,7 +43,10 @@ def describe_loss(verdict: CanaryVerdict, canary: Canary, others: Sequence[Canar
 
 
 def describe_replacement(sight: CanarySight, ref: CanaryRef) -> Account | None:
-    """None unless one source fails, and another one compares the versions."""
+    """The account of a canary that is judged by a weaker source.
+
+    Returns None unless one source fails, and another one compares the versions.
+    """
     if not sight.problem or sight.is_blind:
         return None
     remaining = next(known.source for known in sight.sources if known.compares)

@@ -41,6 +41,7 @@ def describe(standstill: Standstill, canary: Canary, stable: Workload | None) ->
             why = "The cause is unknown."
             step = f"Check that {controller} runs. This command shows what it has reported."
             steps = [Advice(step, describe_object(canary))]
+
     if canary.phase is CanaryPhase.FAILED:
         why += f" After a failed release, {controller} tries each deployment only once."
         steps.append(advice.retry(canary, "When the cause is gone", is_rollback_active=False))
@@ -48,7 +49,7 @@ def describe(standstill: Standstill, canary: Canary, stable: Workload | None) ->
 
 
 def describe_invalid_spec(canary: Canary) -> Account | None:
-    """None if the controller accepts its object."""
+    """The account of an invalid Rollout. None if the controller accepts its object."""
     if canary.failure is None or canary.failure.kind is not FailureKind.INVALID_SPEC:
         return None
     why = f"The Rollout is invalid: {quote_line(canary.failure.quote, _MAX_QUOTE_LENGTH)}"
@@ -58,7 +59,7 @@ def describe_invalid_spec(canary: Canary) -> Account | None:
 
 
 def _advise_on_stable(canary: Canary, stable: Workload | None) -> list[Advice]:
-    """Flagger releases even the fix for these pods only without an analysis."""
+    """The steps for stable pods that are not ready. Flagger releases even the fix for them only without an analysis."""
     selector = canary_pods.select(stable)
     command = shlex.join(["kubectl", "describe", "replicasets,pods", "-l", selector, "-n", canary.workload_namespace])
     if canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}:

@@ -12,7 +12,7 @@ _REPAIR = Advice("Remove what blocks the writes, such as an admission webhook or
 def describe(
     snapshot: CanarySnapshot, canary: Canary, request: RollbackRequest, decision: Decision, problem: str
 ) -> Account:
-    """``problem`` is the error of the record's last write."""
+    """The account of a rollback that cannot be recorded. ``problem`` is the error of the record's last write."""
     must_stay = decision.reason in TRAFFIC_MUST_STAY
     steps: tuple[Advice, ...]
     if must_stay:

@@ -7,9 +7,9 @@ from daemon.model.rollback import Rollback
 from daemon.util.parsing.text import truncate_line
 
 _STATISTICS = re.compile(r"; (if requests fail independently, )?a false alarm.*")
-"""The reason of a detected problem continues with its probability, which people on call do not need."""
+"""Matches the probability that follows the reason of a detected problem. People on call do not need it."""
 _MAX_VERSION_LENGTH = 24
-"""The hash of a commit as an image tag would fill a third of a title."""
+"""The length at which a version is cut. The hash of a commit as an image tag would fill a third of a title."""
 
 
 def sentence(words: str) -> str:
@@ -18,7 +18,7 @@ def sentence(words: str) -> str:
 
 
 def end_sentence(words: str) -> str:
-    """For a text that can begin with a name, whose spelling must stay."""
+    """Ends a text as a sentence, and keeps its first letter: it can begin with a name, whose spelling must stay."""
     words = words.strip()
     return words if not words or words.endswith((".", "!", "?", "…")) else f"{words}."
 
@@ -28,12 +28,12 @@ def without_statistics(evidence: str) -> str:
 
 
 def split_evidence(evidence: str) -> str:
-    """One sentence for each of the statements that the detection has joined with semicolons."""
+    """Makes one sentence of each of the statements that the detection has joined with semicolons."""
     return " ".join(map(sentence, without_statistics(evidence).split("; ")))
 
 
 def without_command(detail: str) -> str:
-    """The detail of a decision can end with a command. In an account, the advice has it."""
+    """Removes the command that the detail of a decision can end with. In an account, the advice has that command."""
     return detail.partition(": pullback ")[0].partition("; to repair it: ")[0].removesuffix("; revert the workload")
 
 

@@ -38,12 +38,13 @@ from daemon.util import errors, system
 from daemon.util.parsing import text
 
 _REVERT_SECONDS = 300.0
-"""Time in which the result of a revert is reported. The leader continues the revert after it."""
+"""How long the service waits to report the result of a revert. The leader continues a revert that takes longer."""
 _MAX_REFERENCE_READS = 10
+"""How often a record is read again while it lacks the reference to the clicked message."""
 _REFERENCE_SECONDS = 0.1
-"""Slack opens a dialog only within three seconds after the click."""
+"""The pause before a record is read again. Slack opens a dialog only within three seconds after the click."""
 _OWNER_SECONDS = 1.0
-"""The part of these three seconds for the GitOps objects."""
+"""The time limit for finding the GitOps objects. It is a part of the three seconds that Slack allows for a dialog."""
 _UNKNOWN_OWNER = "Pullback could not find out in time whether Argo CD or Flux will undo this."
 _EVIDENCE_FILE = "summary.txt"
 
@@ -75,20 +76,23 @@ class UserClient(Protocol):
     def reverts(self) -> RevertClient: ...
 
     async def annotate(self, canary: Canary, values: Mapping[str, str | None]) -> Canary:
-        """Raises Conflict if the object has changed since it was observed."""
+        """Writes annotations of the canary. Raises Conflict if the object has changed since it was observed."""
         ...
 
     async def request_release(self, record: Rollback, reason: str) -> Rollback:
-        """Raises Conflict if the object has changed since it was observed."""
+        """Requests the end of the rollback. Raises Conflict if the object has changed since it was observed."""
         ...
 
     async def read_evidence(self, namespace: str, config_map: str) -> Mapping[str, str]:
-        """The evidence files by name. Raises NotFound."""
+        """Reads the evidence files, by name. Raises NotFound."""
         ...
 
 
 class ButtonService:
-    """Each click is reported to the observer, which writes it into the timeline of the revision."""
+    """Verifies the clicks on chat buttons, and runs their actions.
+
+    Each click is reported to the observer, which writes it into the timeline of the revision.
+    """
 
     def __init__(
         self,
@@ -104,7 +108,7 @@ class ButtonService:
         owners: Owners,
         may_suspend: Callable[[Sequence[CanaryRef]], bool],
     ) -> None:
-        """``connect`` returns a client with the permissions of this Kubernetes user."""
+        """``connect`` takes the name of a Kubernetes user, and returns a client with the permissions of that user."""
         self._owners = owners
         self._may_suspend = may_suspend
         self._store = store
@@ -153,6 +157,7 @@ class ButtonService:
                 "Pullback has no record for this message. Either the record was deleted, or the analysis has started "
                 "again, or Pullback in another cluster uses the same Slack app."
             )
+
         for channel, user in click.users.items():
             state = record.notice(channel)
             if state is None or state.reference != click.message:
@@ -172,7 +177,10 @@ class ButtonService:
         return next((one for one in records if notice_plan.dedup_key(one) == click.key), None)
 
     def _find_revision(self, click: Click) -> CanaryRevision | None:
-        """The key contains the number of the analysis, so a request for an earlier one has no record."""
+        """Finds the record of the approval request that was clicked.
+
+        The key contains the number of the analysis, so a request for an earlier analysis has no record.
+        """
         return next(
             (
                 record
@@ -256,7 +264,7 @@ class ButtonService:
                 )
 
     async def _add_warnings(self, effect: str, action: Rollback | PlannedRevert) -> str:
-        """Names the GitOps objects that undo the release of a rollback, or a revert."""
+        """Adds to ``effect`` the GitOps objects that undo the release of a rollback, or a revert."""
         try:
             async with asyncio.timeout(_OWNER_SECONDS):
                 if isinstance(action, Rollback):
@@ -298,7 +306,7 @@ class ButtonService:
         await self._store.put_answer(user_actions.retry_conflicts(attempt, "Rollback"))
 
     async def _approve(self, record: CanaryRevision, user: str, reason: str) -> str:
-        """Returns the answer that the gate gives now."""
+        """Writes the approval, and returns the answer that the gate gives after it."""
 
         async def attempt() -> Canary:
             annotations = self._plan_approval(record, user, reason)
@@ -323,6 +331,7 @@ class ButtonService:
         revisions = self._store.revisions(canary.ref)
         if self._snapshots.is_finishing(canary):
             raise errors.PullbackError(f"{canary.ref}: its release is not finished; only the command can revert it")
+
         planned = await user_actions.plan_revert(
             canary,
             weight,
@@ -332,6 +341,7 @@ class ButtonService:
             workload=self._store.workload(canary),
             target=target,
         )
+
         if planned is None:
             raise errors.PullbackError(f"{canary.ref}: revision {canary.revision} is not promoted")
         if weight and not canary.has_controller:
@@ -347,17 +357,20 @@ class ButtonService:
         if _choice_of(planned, choice) != click.choice:
             intent = Intent("revert", target=click.revert_target)
             raise confirmations.refuse(self._read_status(record), "it has changed since the dialog was opened", intent)
+
         reverter = Reverter(self._connect(user).reverts, self._clock, replaces_flagger=True, hold=self._hold)
         begun = await reverter.begin(planned.canary, planned.state, choice, user)
         images = ", ".join(choice.template.images)
         lines = f"{user} reverts {record.canary} to {images}", begun.suspension, begun.restoration.failed_eviction
         yield Reply("\n".join(filter(None, lines)))
+
         try:
             async with asyncio.timeout(_REVERT_SECONDS):
                 step = await run_until_ended(reverter, planned.canary, lambda _: None)
         except TimeoutError:
             yield Reply(f"{record.canary} is not reverted after {_REVERT_SECONDS / 60:g} minutes")
             return
+
         if undone := await self._verify_revert(planned, user):
             if undone["state"] == "failed" or isinstance(step, revert_steps.Failed):
                 yield Reply(f"{record.canary} is not reverted: {undone['detail']}")

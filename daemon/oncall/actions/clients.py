@@ -29,7 +29,7 @@ async def request_release(client: KubernetesClient, record: Rollback, by: str, r
 
 
 class KubernetesUserClient:
-    """Implements ``controller.button_service.UserClient`` by impersonation."""
+    """Implements ``button_service.UserClient`` by impersonation."""
 
     def __init__(self, client: KubernetesClient, user: str, find_canary: Callable[[CanaryRef], Canary | None]) -> None:
         self.user = user

@@ -22,7 +22,7 @@ from daemon.util.parsing import text
 
 
 class Intent(NamedTuple):
-    """What a person has confirmed. ``action`` is the name of its command, and ``target`` that of a revert."""
+    """What a person has confirmed. ``action`` is the name of its command, and ``target`` is the target of a revert."""
 
     action: str = ""
     reason: str = ""
@@ -43,7 +43,7 @@ class Offer(NamedTuple):
 
 
 class RefusalError(errors.PullbackError):
-    """Nothing is changed. ``problem`` says why."""
+    """Pullback has refused a confirmed action, and has changed nothing. ``problem`` says why."""
 
     def __init__(self, problem: str, offer: Offer) -> None:
         super().__init__(f"{problem}\n  {offer.advice.lead_in} {offer.advice.command}")
@@ -58,12 +58,12 @@ def require_seen(status: CanaryStatus, seen: str | None, intent: Intent = OTHER_
 
 
 def refuse(status: CanaryStatus, problem: str, intent: Intent = OTHER_ACTION, seen: str | None = None) -> RefusalError:
-    """The refusal of a confirmation that another version has outlasted. It names that version."""
+    """Builds the refusal of a confirmation that another version has outlasted. The refusal names that version."""
     return RefusalError(f"{status.canary.ref}: {problem}; {describe_deployed(status)}", _offer(status, intent, seen))
 
 
 def describe_deployed(status: CanaryStatus) -> str:
-    """``the canary has version v4 (revision 5f6d) now``"""
+    """Says which version is deployed, such as ``the canary has version v4 (revision 5f6d) now``."""
     canary = status.canary
     deployed = status.deployed
     if not deployed.is_unnamed:
@@ -74,7 +74,7 @@ def describe_deployed(status: CanaryStatus) -> str:
 
 
 def refuse_rollback_of_stable(status: CanaryStatus, reason: str) -> RefusalError:
-    """For a version whose promotion has begun, so that stable runs it too."""
+    """Builds the refusal to roll back a version whose promotion has begun, so that stable runs it too."""
     version = status.version_name or f"revision {status.canary.revision}"
     state = "is promoted" if status.canary.phase is CanaryPhase.SUCCEEDED else "has begun to replace stable"
     problem = f"{status.canary.ref}: {version} {state}, so a rollback cannot take it from its users"
@@ -93,12 +93,14 @@ async def add_live_config(status: CanaryStatus, reverts: RevertClient) -> Canary
     names = [name.removeprefix(prefix) for name in digests if name.startswith(prefix)]
     if not names:
         return status
+
     for name, live in (await reverts.read_config_maps(canary, names, is_strict=True)).items():
         if live.document:
             digests[prefix + name] = tracked_configs.digest_data(live.document.get("data"))
     config_hash = tracked_configs.hash_configs(digests)
     if config_hash == canary.config_hash:
         return status
+
     changed = [name for name, digest in canary.tracked_digests if digests[name] != digest]
     name = f"{status.deployed.name} with new data in {', '.join(changed)}".strip()
     return dataclasses.replace(
@@ -127,7 +129,8 @@ def _offer(status: CanaryStatus, intent: Intent, seen: str | None) -> Offer:
 
 
 def _offer_revert(status: CanaryStatus, intent: Intent) -> Offer:
-    """During a later release, a revert without a target would only roll that one back."""
+    """Offers a revert, with its target. During a later release, a revert without one would only roll that release
+    back."""
     canary = status.canary
     has_later_release = (canary.is_under_analysis or status.deployed.is_unnamed) and not canary.has_begun_promotion
     target = intent.target or (_name_earlier_stable(status) if has_later_release else status.last_good)
@@ -149,7 +152,7 @@ def _name_earlier_stable(status: CanaryStatus) -> str:
 
 
 def _list_promoted(status: CanaryStatus) -> list[CanaryRevision]:
-    """The newest first."""
+    """The records of the promoted revisions, the newest first."""
     promoted = (record for record in status.revisions if record.phase is RevisionPhase.PROMOTED)
     return sorted(promoted, key=lambda record: record.began_at, reverse=True)
 

@@ -19,7 +19,7 @@ from daemon.util import errors
 from daemon.util.parsing import text
 
 _WATCH_SECONDS = 10.0
-"""Self-heal undoes a first change in this time."""
+"""The longest wait to see whether an owner undoes a revert. Self-heal undoes a first change in this time."""
 
 
 class Owners(Protocol):
@@ -65,15 +65,17 @@ async def find_pause_commits(owners: Owners, canary: Canary) -> list[Commit]:
 
 
 async def find_revert_commits(owners: Owners, plan: PlannedRevert, *, suspends: bool) -> list[Commit]:
-    """``suspends``: the settings allow a suspension of the owner.
+    """The owner that can undo the revert, with the commit that makes the revert last.
 
-    Raises PullbackError if self-heal would give the bad content to the pods with which the revert replaces stable.
+    ``suspends`` says whether the settings allow a suspension of the owner. Raises PullbackError if self-heal would give
+    the bad content to the pods with which the revert replaces stable.
     """
     if plan.choice is None or plan.is_deployed:
         return []
     owner = await owners.of_template(plan.canary)
     if not _can_ever_undo(owner):
         return []
+
     change = "the revert unless Pullback can suspend it" if owner.may_undo and suspends else "the revert"
     commit = _add_config_maps(git_changes.plan_template(owner, change, plan.choice.template.images), plan)
     # Self-heal backs off, so content that stays for some seconds shows nothing. Flux leaves pods the time to start.
@@ -91,10 +93,12 @@ async def verify_revert(
     owner = None if plan.is_deployed else await owners.of_template(plan.canary)
     if not _can_ever_undo(owner):
         return {}
+
     # A parent can resume an object that the revert has suspended.
     if not owner.undoes and (owner.may_undo or (owner.defined_by and suspends)):
         await asyncio.sleep(min(wait, _WATCH_SECONDS))
         owner = await owners.of_template(plan.canary) or owner
+
     workload = (await reverts.read(plan.canary)).workload
     images = plan.choice.template.images if plan.choice else plan.state.workload.all_images
     commit = _add_config_maps(git_changes.plan_template(owner, "the revert", images), plan)

@@ -78,6 +78,7 @@ def require_analysis(status: CanaryStatus, revision: str | None) -> str:
             f"{canary.ref}: Rollback {status.rollback} of revision {canary.revision} is active; "
             f"to end it: pullback release {canary.ref.name} -n {canary.ref.namespace}"
         )
+
     can_start = canary.phase is CanaryPhase.AT_ZERO  # only a person can raise the weight
     has_begun = canary.is_under_analysis and canary.phase is not CanaryPhase.WAITING
     if not canary.revision or not (can_start or has_begun):
@@ -95,7 +96,8 @@ def require_analysis(status: CanaryStatus, revision: str | None) -> str:
 
 
 _MAX_ATTEMPTS = 6
-"""A person waits for the command."""
+"""How often an action is tried if its write has a conflict. The number is small, because a person waits for the
+command."""
 
 
 async def retry_conflicts[T](attempt: Callable[[], Awaitable[T]], kind: str) -> T:
@@ -116,21 +118,22 @@ async def retry_conflicts[T](attempt: Callable[[], Awaitable[T]], kind: str) -> 
 class ApprovalRequest:
     reason: str
     revision: str | None = None
-    """None: the revision under analysis."""
+    """The revision to approve. None means the one under analysis."""
     expires: float | None = None
-    """Seconds; None: as ``policy.promotion.expires``."""
+    """The seconds for which the approval is valid. None means ``policy.promotion.expires``."""
 
 
 def plan_approval(
     status: CanaryStatus, request: ApprovalRequest, user: str, now: datetime.datetime, clock_tolerance: float
 ) -> dict[str, str | None]:
-    """The annotations to write.
+    """Returns the annotations that add the approval of ``user``.
 
     If other people have approved the revision, only the name is added. Their approval keeps its end. ``approved-used``
     stays: it belongs to the approval that it repeats, and only the daemon writes it.
     """
     require_gates(status.canary, allow_manual=False)
     revision = require_analysis(status, request.revision)
+
     policy = _read_policy(status)
     until = now + datetime.timedelta(seconds=min(request.expires or policy.expires, policy.expires))
     reason = f"{user}: {request.reason}"
@@ -142,6 +145,7 @@ def plan_approval(
             annotations.APPROVED_UNTIL: formats.format_time(until),
             annotations.APPROVAL_REASON: annotations.limit_text(reason),
         }
+
     if user in existing.by:
         end = (
             f" until {messages.describe_time(existing.expires_at.isoformat())}"
@@ -158,6 +162,7 @@ def plan_approval(
             f"{status.canary.ref}: {len(existing.by)} people have approved it, and the annotation has no space for "
             "another name"
         )
+
     reasons = annotations.limit_text("; ".join(filter(None, (existing.reason, reason))))
     added: dict[str, str | None] = {annotations.APPROVED_BY: names, annotations.APPROVAL_REASON: reasons}
     if existing.expires_at is not None:
@@ -204,13 +209,16 @@ def _find_valid_approval(
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class PlannedRevert:
-    """``choice`` is the version to deploy. It is None if an earlier call has already written its pod template."""
+    """What a revert will do.
+
+    ``choice`` is the version to deploy. It is None if an earlier call has already written its pod template.
+    """
 
     canary: Canary
     state: RevertState
     choice: ChosenVersion | None
     is_undone: bool = False
-    """People have brought the last good version back themselves, so nothing is left to do."""
+    """Whether people have brought the last good version back themselves, so that nothing is left to do."""
     restoration: Restoration = NOTHING
 
     @property
@@ -233,10 +241,10 @@ async def plan_revert(
     workload: Workload | None = None,
     target: str = "",
 ) -> PlannedRevert | None:
-    """None if the revision is not promoted yet: a rollback is enough.
+    """Plans a revert. Returns None if the revision is not promoted yet, because a rollback is enough then.
 
     ``number`` is a revision of the workload. A person who chooses it wants this version, also if the present one is not
-    promoted. So does one who names a ``target``. ``workload`` is that of the canary's pods.
+    promoted. So does one who names a ``target``. ``workload`` is the workload of the canary's pods.
     """
     facts = await read_facts(reverts, canary, revisions, rollbacks)
     facts = dataclasses.replace(facts, weight=weight, canary_workload=workload)

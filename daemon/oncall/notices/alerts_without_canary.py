@@ -1,7 +1,7 @@
 """Tells people of an alert that has no canary, and so no record that stores a delivery.
 
-It is about a canary Deployment that has no route. Or it can be about a route object that Pullback cannot read, or about
-a Rollout with the name of a Flagger ``Canary``.
+Such an alert is about a canary Deployment that has no route, a route object that Pullback cannot read, or a Rollout
+with the name of a Flagger ``Canary``.
 """
 
 import asyncio
@@ -30,7 +30,7 @@ _MAX_REMEMBERED = 1_000
 
 
 class Subject(NamedTuple):
-    """What an alert is about. ``key`` is that of its notice, and ``ref`` selects the channels."""
+    """What an alert is about. ``key`` is the key of its notice, and ``ref`` selects the channels."""
 
     key: str
     ref: CanaryRef
@@ -52,7 +52,10 @@ def about_replicas(canary: ReplicaCanary, alert: Alert) -> Subject:
 
 
 def about_unread_route(route: RouteRef, namespace: str, detail: str, alert: Alert) -> Subject:
-    """The team of the alert's ``namespace`` is told, also if the route object is in that of a gateway."""
+    """The subject of an alert that can be about a route object that Pullback cannot read.
+
+    The team of the alert's ``namespace`` is told, also if the route object is in the namespace of a gateway.
+    """
     ref = CanaryRef(namespace, route.name)
     kind = ObjectKind(ROUTE_KINDS[route.kind].resources[0].api_version, route.kind)
     return Subject("route-unreadable", ref, kind, alerts.describe_unread_route(_name(alert), ref, route, detail))
@@ -113,14 +116,15 @@ class AlertNotices:
         self._severity = severity
         self._waiting = asyncio.Queue[tuple[Subject, Alert]](_MAX_WAITING)
         self._sent: dict[tuple[str, str], None] = {}
-        """Channel and ``dedup_key``, oldest first."""
+        """The channel and the ``dedup_key`` of each delivered notice, oldest first."""
 
     def add(self, subject: Subject, alert: Alert) -> None:
         if not self._waiting.full():
             self._waiting.put_nowait((subject, alert))
 
     async def run(self) -> None:
-        """Runs until cancelled. A person closes the incident, because no record could."""
+        """Sends the notices of the added alerts until it is cancelled. A person closes an incident, because no record
+        could."""
         while True:
             subject, alert = await self._waiting.get()
             is_page = would_roll_back(alert, find_rule(self._rules, alert.labels))

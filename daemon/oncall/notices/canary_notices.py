@@ -47,7 +47,7 @@ class Message:
     at: datetime.datetime
     tried: set[str] = dataclasses.field(default_factory=set)
     done: set[str] = dataclasses.field(default_factory=set)
-    """The channels that have it, or have refused it."""
+    """The channels that have the message, or have refused it."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,19 +59,24 @@ class CanaryNotices:
     observer: protocols.Observer
 
     async def report_removed_webhooks(self, canary: Canary) -> None:
-        """Each channel gets one attempt. The status keeps the same advice until the webhooks are back."""
+        """Tells each channel, in one attempt, that the webhooks of the canary were removed.
+
+        The status keeps the same advice until the webhooks are back.
+        """
         message = Message("webhooks-removed", protections.describe_removed_webhooks(canary), self.clock.now())
         with contextlib.suppress(errors.ExternalError):
             await self.send(canary, message)
 
     async def send(self, canary: Canary, message: Message) -> None:
-        """Raises ExternalError if a channel needs another attempt."""
+        """Sends the message to the selected channels that lack it. Raises ExternalError if one needs another
+        attempt."""
         summary = summarize(canary, message, self.severity)
         failure: errors.ExternalError | None = None
         for name, channel in self.channels.items():
             notice = build_warning(message.key, summary, channel.style, message.at)
             if notice is None or name in message.done or not self.selects(name, canary.ref):
                 continue
+
             is_repeated = name in message.tried
             message.tried.add(name)
             try:
@@ -84,5 +89,6 @@ class CanaryNotices:
             else:
                 self.observer.notice_sent(canary.ref, name, message.key, None)
             message.done.add(name)
+
         if failure is not None:
             raise failure

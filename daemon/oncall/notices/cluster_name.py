@@ -9,13 +9,17 @@ from daemon.oncall.notices.protocols import Notifier
 from daemon.util.parsing.text import ELLIPSIS, to_single_line
 
 _KEPT_START = 14
+"""How many characters a long name keeps of its start."""
 _KEPT_END = 16
-"""Of a long name. Generated names differ at either end."""
+"""How many characters a long name keeps of its end. Generated names differ at either end."""
 _ENVIRONMENT = re.compile(r"(^|[_.])(env|environment|stage|region)($|[_.])")
 
 
 def find_name(external_labels: Mapping[str, str]) -> str:
-    """The environment and the cluster. Without such labels, all of them are needed to identify it."""
+    """Builds the name of the cluster from the labels for the environment and the cluster.
+
+    Without a label for the cluster, all labels are needed to identify it.
+    """
     labels = {name.lower(): value for name, value in sorted(external_labels.items()) if value}
     # Where a cluster has a name and an ID, people know the name.
     cluster_labels = sorted((name for name in labels if "cluster" in name), key=lambda name: name.endswith("id"))
@@ -33,7 +37,7 @@ def add_to_channels(channels: Mapping[str, Notifier], external_labels: Mapping[s
 
 
 class _NamingNotifier:
-    """Implements ``Notifier`` around another one."""
+    """Implements ``Notifier`` around another notifier, and puts the name of the cluster before each title."""
 
     def __init__(self, channel: Notifier, cluster: str) -> None:
         self._channel = channel

@@ -32,9 +32,9 @@ from daemon.util.concurrency import fencing
 from daemon.util.concurrency.turns import Turns
 
 _CONCURRENCY = 2
-"""Simultaneous notices to one channel, for all canaries."""
+"""The most notices that are sent to one channel at the same time, for all canaries together."""
 _MAX_NOTICES = 50
-"""Of one rollback in one call. A rollback has fewer."""
+"""The most notices of one rollback that one call sends. A rollback has fewer."""
 
 
 type UpdateDelivery = Callable[[Callable[[DeliveryState], DeliveryState]], Awaitable[DeliveryState]]
@@ -61,10 +61,10 @@ class DeliveryQueue:
         self._clock = clock
         self._slots = asyncio.Semaphore(_CONCURRENCY)
         self._turns = Turns()
-        """By namespace. Each one waits for a slot with one notice, so many notices of one delay no other."""
+        """The turns by namespace. A namespace waits for a slot with one notice, so its many notices delay no other."""
         self.unstored = UnstoredDeliveries()
         self._not_before = 0.0
-        """Time of the event loop until which the channel accepts no notice."""
+        """The time of the event loop until which the channel accepts no notice."""
 
     async def send(
         self,
@@ -89,6 +89,7 @@ class DeliveryQueue:
             if notice.key in state.finished_keys:
                 self.unstored.require_stored(state)
                 return  # another leader has delivered it, and the informer has not shown that yet
+
             leadership.check()
             reference = "" if is_separate else state.reference
             try:
@@ -99,6 +100,7 @@ class DeliveryQueue:
                 self._observer.notice_sent(ref, self.name, notice.key, error)
                 await self._record_failure(notice, error, update)
                 return
+
             self._observer.notice_sent(ref, self.name, notice.key, None)
             await update(lambda one: notice_plan.mark_delivered(one, notice, new_reference, self._clock.now()))
 
@@ -134,7 +136,7 @@ class DeliveryQueue:
     async def _mark_begun(
         self, notice: Notice, plan: Callable[[], tuple[Notice, ...]], update: UpdateDelivery
     ) -> tuple[DeliveryState, bool]:
-        """Also returns whether the channel may have the notice already.
+        """Stores that the notice has begun. Returns the new state, and whether the channel may have the notice already.
 
         Both come from the version of the record that this write replaces.
         """
@@ -167,7 +169,8 @@ class DeliveryQueue:
 
 
 def _keep_finished(notice: Notice, update: UpdateDelivery) -> UpdateDelivery:
-    """If another leader has delivered the notice in the meantime, its entry does not change."""
+    """Wraps ``update``, so that it leaves the entry alone if another leader has delivered the notice in the
+    meantime."""
 
     async def update_unless_finished(change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
         return await update(lambda one: one if notice.key in one.finished_keys else change(one))
@@ -236,7 +239,7 @@ class RollbackNoticeTask(Task):
             await self._update(record, lambda state: dataclasses.replace(state, pending=(), error=""))
 
     def _plan_next(self, record: Rollback) -> tuple[Notice, ...]:
-        """New notices come before those whose delivery only remains to be stored."""
+        """The notices to send next. New ones come before those whose delivery only remains to be stored."""
         stored = self._delivery_state(record)
         known = self._delivery_queue.unstored.add_to(stored)
         new = self._plan_due(dataclasses.replace(record, notices=(known,))) if known != stored else ()
@@ -316,7 +319,8 @@ class RevisionNotices:
     async def send(
         self, record: CanaryRevision, notice: Notice, leadership: Leadership, *, is_separate: bool = True
     ) -> None:
-        """``is_separate``: a new message, not an update of the last one."""
+        """Sends a notice about the revision. With ``is_separate``, it is a new message, not an update of the last
+        one."""
 
         async def update(change: Callable[[DeliveryState], DeliveryState]) -> DeliveryState:
             def change_record(latest: CanaryRevision) -> CanaryRevision:
@@ -366,6 +370,7 @@ class PromotionNoticeTask(Task):
         canary = self._store.canary(ref)
         if canary is None:
             return None
+
         for record in self._find_unreported(ref):
             if revision_notices.must_be_finished(record, canary):
                 notice = revision_notices.build_finish_notice(
@@ -434,7 +439,7 @@ class GateNoticeTask(Task):
         return bool(self._find_unreported(ref))
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
-        """Returns the seconds until the next notice is due."""
+        """Sends the notices of closed gates that are due. Returns the seconds until the next one is due."""
         for _ in range(len(self._find_unreported(ref))):
             unreported = self._find_unreported(ref)
             if not unreported:
@@ -453,7 +458,7 @@ class GateNoticeTask(Task):
         return None
 
     def _find_unreported(self, ref: CanaryRef) -> list[tuple[CanaryRevision, Canary, GateRecord]]:
-        """Returns the gate first whose notice is due first."""
+        """The closed gates that the channel has not been told of, in the order in which their notices are due."""
         canary = self._store.canary(ref)
         if canary is None or not is_selected(self._selector, self._store, ref, self._severity):
             return []

@@ -21,23 +21,26 @@ from daemon.oncall.notices.policy import ended_protection
 from daemon.rollback.context import Task, TaskContext
 
 _SETTLE_SECONDS = 1.0
-"""A pipeline changes the objects of a service one after the other."""
+"""The wait before the end of a protection is reported. A pipeline changes the objects of a service one by one."""
 _READ_SECONDS = 60.0
-"""The changes of the canaries that were never protected share one read in this time."""
+"""The shortest time between two reads of a namespace's entries for canaries that were never protected.
+
+The changes of those canaries share one read in this time.
+"""
 _RECHECK_SECONDS = 600.0
 _ABSENCE_SECONDS = 600.0
-"""A deployment can delete a canary and create it again, so its entry stays for this time."""
+"""How long the entry of a deleted canary stays. A deployment can delete a canary and create it again."""
 
 
 class ProtectionMemory(Protocol):
-    """The options of ``pullback protect`` for each protected canary of a namespace, by its name."""
+    """Stores the options of ``pullback protect`` for each protected canary of a namespace, by the canary's name."""
 
     async def read(self, namespace: str) -> dict[str, str]: ...
 
     async def write(self, namespace: str, entries: Mapping[str, str | None]) -> None: ...
 
     async def remove(self, ref: CanaryRef, entry: str) -> None:
-        """Raises Conflict if the canary has another entry."""
+        """Removes the entry of a canary. Raises Conflict if the canary has another entry."""
         ...
 
 
@@ -47,12 +50,15 @@ class _Namespace:
     read_at: float = -math.inf
     changed_at: float = 0.0
     absent_since: dict[str, float] = dataclasses.field(default_factory=dict)
-    """Of the entries that have neither a canary nor a record."""
+    """Since when each entry has had neither a canary nor a record, by the name of the canary."""
     lock: asyncio.Lock = dataclasses.field(default_factory=asyncio.Lock)
 
 
 class EndedProtectionTask(Task):
-    """Implements ``LeaderTask``. ``settings_act`` says whether the detection acts without an annotation."""
+    """The ``LeaderTask`` that keeps the entries, and reports a protection that has ended.
+
+    ``settings_act`` says whether the detection acts on a canary without an annotation.
+    """
 
     name = "ended-protection"
 
@@ -72,7 +78,10 @@ class EndedProtectionTask(Task):
         self._stored: dict[CanaryRef, tuple[str | None, float]] = {}
         """The entry of each protected canary, and the time of its next check."""
         self._messages: dict[CanaryRef, dict[str, Message]] = {}
-        """By entry. Until that is removed, so that no channel gets the message again while a write fails."""
+        """The message for each entry of a canary.
+
+        It stays until the entry is removed, so that no channel gets the message again while a write fails.
+        """
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
@@ -89,7 +98,8 @@ class EndedProtectionTask(Task):
         return True
 
     def _forget(self, ref: CanaryRef) -> None:
-        """Only in memory, because namespaces come and go. The next canary there reads the entries again."""
+        """Forgets a canary, but only in memory, because namespaces come and go. The next canary there reads the
+        entries."""
         self._messages.pop(ref, None)
         self._stored.pop(ref, None)
         others = (one for one in self._store.canaries() if one.ref.namespace == ref.namespace and one.ref != ref)
@@ -131,7 +141,10 @@ class EndedProtectionTask(Task):
             entries[ref.name] = wanted  # so that its end does not wait for the next read
 
     async def _tell(self, ref: CanaryRef, leadership: Leadership) -> None:
-        """The entry is read first, because ``protect`` writes it after the protection."""
+        """Reports the end of a protection, and removes its entry.
+
+        The entry is read before the canary, because ``protect`` writes it after the protection.
+        """
         await asyncio.sleep(_SETTLE_SECONDS)
         entry = (await self._memory.read(ref.namespace)).get(ref.name)
         await self._live.read(ref)

@@ -13,7 +13,7 @@ class Notifier(Protocol):
 
     @property
     def closes_incidents(self) -> bool:
-        """Whether incidents are closed when the rollback has completed (INCIDENT only)."""
+        """Whether incidents are closed when the rollback has completed. It matters only for the style ``INCIDENT``."""
         ...
 
     async def deliver(self, notice: Notice, reference: str, *, uncertain: bool) -> str:

@@ -25,6 +25,7 @@ def read_summary(record: Rollback, store: Store, snapshots: SnapshotBuilder, opt
             unread_paths=store.unread_paths(canary),
             revert_target=messages.name_target(canary, find_last_good(canary, store.revisions(canary.ref))),
         )
+
     # With an empty state, because building a snapshot changes the state.
     snapshot = snapshots.build(record.canary, ReconcileState(record.canary))
     zero_commands = messages.zero_commands(snapshot)

@@ -9,7 +9,7 @@ from daemon.model.notice import Severity
 def is_selected(
     selector: ChannelSelector, store: Store, ref: CanaryRef, severity: Severity, *, has_begun: bool = False
 ) -> bool:
-    """``ref`` can also name a canary Deployment without a route."""
+    """Whether the selector selects the canary. ``ref`` can also name a canary Deployment without a route."""
     if selector == EVERYTHING:
         return True
     canary = store.canary(ref)

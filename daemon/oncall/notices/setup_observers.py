@@ -14,7 +14,7 @@ from daemon.model.rollback_status import DrillOutcome
 from daemon.util import errors, system
 
 _MAX_PENDING_DRILLS = 32
-"""Reports that wait. A drill sends one alert, so more can only come from misuse and are dropped."""
+"""The most reports that can wait. A drill sends one alert, so more can only come from misuse and are dropped."""
 _FAILED_PHASES = frozenset({RollbackPhase.FAILED, RollbackPhase.ESCALATED})
 
 
@@ -22,7 +22,7 @@ class DrillReporter(Protocol):
     """Writes where ``pullback drill`` reads why its alert has created no record."""
 
     async def report_ignored(self, alert: Alert, decision: Decision, at: datetime.datetime) -> None:
-        """Raises ExternalError."""
+        """Reports why the alert of a drill was ignored. Raises ExternalError."""
         ...
 
 
@@ -47,7 +47,7 @@ class DrillObserver(Observer):
             self._pending.put_nowait((alert, decision))
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Reports the collected alerts until it is cancelled."""
         while True:
             alert, decision = await self._pending.get()
             try:

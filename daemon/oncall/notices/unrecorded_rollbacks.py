@@ -33,7 +33,7 @@ from daemon.util.concurrency.turns import Turns
 
 _CHECK_SECONDS = 1.0
 _CONCURRENCY = 2
-"""Simultaneous notices to one channel."""
+"""The most notices that are sent to one channel at the same time."""
 _BACKOFF_INITIAL_SECONDS = 1.0
 _BACKOFF_MAX_SECONDS = 60.0
 
@@ -47,9 +47,9 @@ class _Failure:
     problem: str
     """The error of the last write. Empty if this write has succeeded."""
     started: set[tuple[str, str]] = dataclasses.field(default_factory=set)
-    """Channel and key of each notice that is delivered, rejected, or on its way."""
+    """The channel and the key of each notice that is delivered, rejected, or on its way."""
     failed_deliveries: Counter[str] = dataclasses.field(default_factory=Counter)
-    """By channel."""
+    """The number of failed deliveries, by channel."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -63,7 +63,8 @@ class _Sent:
 
 
 class UnrecordedRollbacks(Observer):
-    """Collects the failed writes. ``run`` sends each notice once, in the background (invariant 2)."""
+    """Collects the failed writes of rollback records. ``run`` sends each notice once, in the background (invariant
+    2)."""
 
     def __init__(
         self,
@@ -90,10 +91,11 @@ class UnrecordedRollbacks(Observer):
         self._severity = severity
         self._slots = {name: asyncio.Semaphore(_CONCURRENCY) for name in channels}
         self._turns = Turns()
-        """By channel and namespace. Each namespace waits for a slot with one notice, so it delays no other one."""
+        """The turns by channel and namespace. A namespace waits for a slot with one notice, so it delays no other
+        one."""
         self._failures: dict[CanaryRef, _Failure] = {}
         self._sent: dict[tuple[CanaryRef, str, str], _Sent] = {}
-        """By canary, channel and the ``dedup_key`` of the notice."""
+        """The notices that need an end, by canary, channel and ``dedup_key``."""
         self._has_failures = asyncio.Event()
         self._without_canary = alerts_without_canary.AlertNotices(
             channels, observer, severity=severity, selects=self._selects, rules=rules
@@ -139,7 +141,7 @@ class UnrecordedRollbacks(Observer):
             self._has_failures.set()
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Sends the notices that are due, and their ends, until it is cancelled."""
         async with asyncio.TaskGroup() as deliveries:
             deliveries.create_task(self._without_canary.run())
             while True:
@@ -160,7 +162,7 @@ class UnrecordedRollbacks(Observer):
         return state.request if state is not None else None
 
     def _find_failure(self, ref: CanaryRef) -> _Failure | None:
-        """Forgets the failure of a rollback that has ended."""
+        """The failed writes of the canary's rollback, or None. Forgets those of a rollback that has ended."""
         failure = self._failures.get(ref)
         request = self._find_request(ref)
         if failure is not None and (request is None or request.received_at != failure.request.received_at):
@@ -172,6 +174,7 @@ class UnrecordedRollbacks(Observer):
         state = self._states.get(ref)
         if failure is None or not failure.problem or state is None or (rollback := state.rollback) is None:
             return
+
         record = self._store.record(ref, rollback.request.record_name)
         seconds = asyncio.get_running_loop().time() - failure.since
         key = unrecorded_notices.find_due_key(rollback.request, record, seconds, is_escalated=_is_escalated(rollback))
@@ -180,6 +183,7 @@ class UnrecordedRollbacks(Observer):
         due = [name for name in selected if key and (name, key) not in failure.started]
         if not due:
             return
+
         snapshot = self._snapshots.build(ref, state)
         for name in due:
             failure.started.add((name, key))
@@ -191,7 +195,8 @@ class UnrecordedRollbacks(Observer):
                 deliveries.create_task(self._deliver(ref, name, notice, failure))
 
     async def _deliver(self, ref: CanaryRef, channel: str, notice: Notice, failure: _Failure) -> None:
-        """Makes one attempt. If another one is needed, the next check builds the notice again from the latest state."""
+        """Makes one attempt to deliver a notice. If another is needed, the next check builds it from the latest
+        state."""
         try:
             async with self._turns[channel, ref.namespace], self._slots[channel]:
                 if failure.problem:
@@ -233,12 +238,13 @@ class UnrecordedRollbacks(Observer):
             is_escalated = bool(sent.failure.problem) and _is_escalated(rollback)
             if not unrecorded_notices.is_replaced(request, record, channel, is_escalated=is_escalated):
                 return
+
         sent.is_ending = True
         end = unrecorded_notices.build_end(sent.notice, self._clock.now(), is_recorded=record is not None)
         deliveries.create_task(self._deliver_end(ref, channel, end, sent))
 
     async def _deliver_end(self, ref: CanaryRef, channel: str, end: Notice, sent: _Sent) -> None:
-        """Makes one attempt, like ``_deliver``."""
+        """Makes one attempt to deliver the end of a notice. If another is needed, a later check starts it."""
         try:
             async with self._turns[channel, ref.namespace], self._slots[channel]:
                 await self._channels[channel].deliver(end, sent.reference, uncertain=True)

@@ -15,15 +15,18 @@ type _Update = Callable[[_Change], Awaitable[DeliveryState]]
 
 
 class UnstoredDeliveries:
-    """For one channel. A write can fail, and with an outdated definition it succeeds without storing the state."""
+    """Remembers the deliveries to one channel until their records show them.
+
+    A write can fail, and with an outdated definition it succeeds without storing the state.
+    """
 
     def __init__(self) -> None:
         self._states: dict[str, DeliveryState] = {}
         self._services: dict[str, CanaryRef] = {}
-        """For each key of ``_states``."""
+        """The canary of each key of ``_states``."""
 
     def add_to(self, stored: DeliveryState) -> DeliveryState:
-        """The state with the deliveries that it lacks."""
+        """Returns the ``stored`` state together with the deliveries that it lacks."""
         known = self._states.get(stored.dedup_key)
         if known is None or known.finished_keys <= stored.finished_keys:
             return stored
@@ -34,7 +37,7 @@ class UnstoredDeliveries:
         )
 
     def include_in(self, ref: CanaryRef, update: _Update) -> _Update:
-        """An update that also writes the deliveries that are not stored yet."""
+        """Wraps ``update``, so that it also writes the deliveries that are not stored yet."""
 
         async def update_with_known(change: _Change) -> DeliveryState:
             stored = await update(lambda one: self._remember(ref, change(self.add_to(one))))
@@ -46,7 +49,7 @@ class UnstoredDeliveries:
         return update_with_known
 
     def require_stored(self, state: DeliveryState) -> None:
-        """Raises Unavailable, so that the caller writes again after a backoff."""
+        """Raises Unavailable if the state is not stored yet, so that the caller writes again after a backoff."""
         if state.dedup_key in self._states:
             raise errors.Unavailable(f"the API server does not store which notices {state.channel} has received")
 
@@ -68,7 +71,10 @@ class UnstoredDeliveries:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class DeletedServices:
-    """A listener of the store. A 404 does not show a deletion, because an API server that starts answers so too."""
+    """A listener of the store that forgets the unstored deliveries of a deleted service.
+
+    A 404 does not show a deletion, because an API server that starts answers so too.
+    """
 
     store: Store
     deliveries: UnstoredDeliveries
@@ -78,4 +84,4 @@ class DeletedServices:
             self.deliveries.forget(ref)
 
     def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
-        """``handle_change`` follows."""
+        """Does nothing, because ``handle_change`` follows."""

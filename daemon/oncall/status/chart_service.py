@@ -41,17 +41,20 @@ _OVERVIEW_SECONDS = 900
 _OVERVIEW_POINTS = 60
 _POINTS = 240
 _FINEST_SECONDS = 15.0
-"""Between two points, unless a chart shows a shorter time: the usual scrape interval."""
+"""The shortest step between two points, unless a chart shows a shorter time. It is the usual scrape interval."""
 _CACHED_QUERIES = 128
 _AROUND_ZERO = 60.0
 _BEFORE_ALERT = 600.0
-"""Seconds before an alert in which its cause is looked for."""
+"""The seconds before an alert in which its cause is looked for."""
 
 
 class ChartService:
-    """``metrics`` is None if no Prometheus is configured. ``criteria`` returns the queries of a canary's checks for
-    rates over a number of seconds. ``describe`` says how Prometheus counts the requests of a canary. Without a
-    description, the charts show the standard metrics of Istio."""
+    """Reads the series that the dashboard's charts show.
+
+    ``metrics`` is None if no Prometheus is configured. ``criteria`` returns the queries of a canary's checks for rates
+    over a number of seconds. ``describe`` says how Prometheus counts the requests of a canary. Without a description,
+    the charts show the standard metrics of Istio.
+    """
 
     def __init__(
         self,
@@ -83,6 +86,7 @@ class ChartService:
         pairs = {ref: pair for ref, pair in zip(refs, selected, strict=True) if pair is not None}
         document: dict[str, Any] = {"start": span.start, "step": span.step, "problem": None, "canaries": {}}
         document["measured"] = {}
+
         sources = frozenset(one for pair in pairs.values() for one in (pair.canary, pair.stable))
         if self._metrics is None:
             return document | {"problem": NOT_CONFIGURED, "measured": await self._read_measured(refs, span)}
@@ -109,6 +113,7 @@ class ChartService:
             "criteria": [],
         }
         document["measured"] = comparison_views.build_series(await self._read_revisions(ref, since, until), span)
+
         canary = self._store.canary(ref)
         if self._metrics is None:
             return document | {"problem": NOT_CONFIGURED}
@@ -117,6 +122,7 @@ class ChartService:
         pair = await self._select(canary)
         if pair is None:
             return document | {"problem": NOT_COMPARABLE}
+
         sources = frozenset({pair.canary, pair.stable})
         try:
             found = {metric: await self._read(metric, sources, span) for metric in ChartMetric}
@@ -124,6 +130,7 @@ class ChartService:
             return document | {"problem": str(error)}
         if not any(found.values()):
             return document | {"problem": NO_SERIES}
+
         if (last := newest(self._store.revisions(ref))) is not None and last.promoted_at is not None:
             document["measured"] = None  # it ends at the promotion, and would hide a later failure
         return document | {"series": await self._series(ref, pair, found, span)}
@@ -131,7 +138,7 @@ class ChartService:
     async def _read_revisions(
         self, ref: CanaryRef, since: datetime.datetime, until: datetime.datetime
     ) -> list[CanaryRevision]:
-        """Those that can have counted requests in this time."""
+        """Reads the whole records of the revisions that can have counted requests in this time."""
         records = sorted(self._store.revisions(ref), key=lambda one: one.began_at)
         first = max(0, sum(one.began_at < since for one in records) - 1)
         return await self._read_whole(one for one in records[first:] if one.began_at < until)
@@ -144,7 +151,11 @@ class ChartService:
         }
 
     def _build_measured(self, record: CanaryRevision, span: ChartRange) -> dict[str, Any] | None:
-        """The figures of the analysis would contradict a page after the promotion."""
+        """Pullback's own series of a revision.
+
+        Once its promotion has begun, they omit the figures of the analysis, which would contradict a page after the
+        promotion.
+        """
         canary = self._store.canary(record.canary)
         if record.promoted_at or (canary is not None and canary.phase in PRIMARY_CHANGING):
             return comparison_views.build_promoted_series(record, span)
@@ -153,7 +164,8 @@ class ChartService:
     async def _series(
         self, ref: CanaryRef, pair: ComparedVersions, found: dict[ChartMetric, Readings], span: ChartRange
     ) -> dict[str, Any]:
-        """After a rollback, errors and latency of the canary end with its last request."""
+        """The series of both versions by metric. After a rollback, the canary's errors and latency end with its last
+        request."""
         series: dict[str, Any] = {metric.value: _pair(readings, pair) for metric, readings in found.items()}
         records = self._store.records(ref) if any(found.values()) else ()
         record = next((one for one in reversed(records) if one.timeline.zeroed_at is not None), None)
@@ -168,14 +180,16 @@ class ChartService:
         return series
 
     async def count_last_requests(self, record: Rollback) -> dict[str, Any] | None:
-        """The requests of both versions, from the canary's first failure in its last minute to its last request.
+        """Counts the requests of both versions, from the canary's first failure in its last minute to its last request.
 
-        None if they are unknown, or if the canary has another release now."""
+        Returns None if they are unknown, or if the canary has another release now.
+        """
         pair = await self._select_rolled_back(record)
         metrics = self._metrics
         zeroed_at = record.timeline.zeroed_at
         if metrics is None or pair is None or zeroed_at is None:
             return None
+
         zero = zeroed_at.timestamp()
         until = min(zero + _AROUND_ZERO, self._clock.now().timestamp())
         span = measurements.align_range(
@@ -186,6 +200,7 @@ class ChartService:
             old = await self._share((pair.stable, span), lambda: metrics.read_counters(pair.stable, span))
         except errors.ExternalError:
             return None
+
         period = last_requests.find_period(*new)
         if period is None:
             return None
@@ -201,10 +216,11 @@ class ChartService:
     async def first_failure_and_last_request(
         self, record: Rollback
     ) -> tuple[datetime.datetime | None, datetime.datetime | None]:
-        """Of the canary, as exact as Prometheus scrapes. None where that is unknown."""
+        """The times of the canary's first failure and last request, as exact as Prometheus scrapes. None if unknown."""
         pair = await self._select_rolled_back(record)
         if self._metrics is None or pair is None:
             return None, None
+
         onset = canary_health.began_at(record).timestamp()
         reached = (record.timeline.proved_at or self._clock.now()).timestamp()
         span = measurements.align_range(
@@ -217,6 +233,7 @@ class ChartService:
             every, failed = await self._metrics.read_counters(pair.canary, span)
         except errors.ExternalError:
             return None, None
+
         rises = [[_time(span, one) for one in last_requests.find_rises(counter)] for counter in (failed, every)]
         first = min(rises[0], default=None)
         last = max(rises[1], default=None)
@@ -238,7 +255,7 @@ class ChartService:
         return min(_OVERVIEW_SECONDS, max(2, math.ceil(age / 60)) * 60)
 
     async def _select_rolled_back(self, record: Rollback) -> ComparedVersions | None:
-        """None if the canary has another release now."""
+        """The two versions to compare for a rollback. None if the canary has another release now."""
         canary = self._store.canary(record.canary)
         is_present = release_time.is_of_present_release(record, canary, self._store.revisions(record.canary))
         return await self._select(canary) if is_present else None
@@ -287,7 +304,7 @@ class ChartService:
         return await self._share((query, span), lambda: metrics.read_query(query, span))
 
     async def _share[Result](self, key: Hashable, read: Callable[[], Coroutine[Any, Any, Result]]) -> Result:
-        """The result of an earlier call with this key, unless it failed."""
+        """Runs ``read``, or shares the result of an earlier call with this key, unless that call has failed."""
         query: asyncio.Task[Result] | None = self._queries.get(key)
         if query is None or (query.done() and (query.cancelled() or query.exception() is not None)):
             query = self._queries[key] = asyncio.get_running_loop().create_task(read())
@@ -298,7 +315,7 @@ class ChartService:
 
 
 def _retrieve_error(query: asyncio.Task[Any]) -> None:
-    """Without a caller that still waits, asyncio would log the error."""
+    """Marks the error of a query as retrieved. Without a caller that still waits, asyncio would log it."""
     if not query.cancelled():
         query.exception()
 

@@ -15,7 +15,7 @@ _MAX_PODS = 50
 async def list_pods(
     client: KubernetesClient, canary: Canary, workloads: tuple[Workload | None, Workload | None]
 ) -> list[dict[str, Any]]:
-    """``workloads``: those of the canary and of stable. Raises ExternalError."""
+    """Lists the pods of both versions. ``workloads`` are those of the canary and of stable. Raises ExternalError."""
     pods = {}
     for role, workload in zip(("canary", "stable"), workloads, strict=True):
         if selector := select_pods(canary, workload, stable=role == "stable"):

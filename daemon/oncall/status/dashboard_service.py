@@ -37,13 +37,13 @@ from daemon.util import errors, system
 from daemon.util.concurrency.time_slices import iterate_in_slices
 
 MAX_ROLLBACKS = 50
-"""Rollbacks of one canary that its page shows."""
+"""The most rollbacks that the page of one canary shows."""
 
 type ListPods = Callable[[Canary, tuple[Workload | None, Workload | None]], Awaitable[list[dict[str, Any]]]]
 
 
 class DashboardService:
-    """Reads memory only, except for charts, pods and earlier releases."""
+    """Builds the answers for the dashboard. It reads only memory, except for charts, pods and earlier releases."""
 
     def __init__(
         self,
@@ -82,7 +82,7 @@ class DashboardService:
 
     @contextlib.contextmanager
     def subscribe(self) -> Iterator[Subscription | None]:
-        """None if there are too many subscribers."""
+        """Yields a subscription to the changes of canaries, or None if there are too many subscribers."""
         with self._changes.subscribe() as subscription:
             yield subscription
 
@@ -140,6 +140,7 @@ class DashboardService:
         canary = self._store.canary(ref)
         if canary is None:
             return None
+
         revisions = [earlier.get(one.name, one) if one.is_summary else one for one in self._store.revisions(ref)]
         revisions.sort(key=lambda one: one.began_at, reverse=True)
         records = RollbackFilter(limit=MAX_ROLLBACKS).select(self._store.records(ref), self._store.find_ref)
@@ -178,19 +179,21 @@ class DashboardService:
         return {"pods": pods, "problem": None}
 
     def _list_stages(self, canary: Canary) -> list[dict[str, Any]]:
-        """Empty between releases."""
+        """The stages of the release, each with its weight, soak time and state. Empty between releases."""
         profile = self._context.profile(canary)
         state = self._health.read(canary).state
         uses_profile = canary.has_gates and not canary.skips_gates
         soaks = {one.weight: one.soak for one in profile.stages} if profile and uses_profile else {}
         # A pipeline chooses its own weights. Only a soak time makes a stage of the profile one of its steps.
         planned = canary.weight_steps or tuple(one for one, soak in soaks.items() if soak or not canary.is_by_pipeline)
+
         has_failed = state is HealthState.ROLLED_BACK
         record = self._context.record(canary)
         weights = [one.weight for one in record.weights] if record is not None else []
         reached = max(weights, default=self._weight_before(canary)) if has_failed else self._snapshots.weight(canary)
         if not planned or reached is None or state is HealthState.IDLE:
             return []
+
         listed = sorted({0.0, *planned, FULL_PERCENT})
         current = max(one for one in listed if one <= reached or is_same_weight(one, reached))
         marked = {current: "failed" if has_failed else "current"}
@@ -205,6 +208,7 @@ class DashboardService:
         record = next((one for one in records if (one.namespace, one.name) == (namespace, name)), None)
         if record is None:
             return None
+
         canary = self._store.canary(record.canary)
         named = dataclasses.replace(record, version=self._queries.find_version(record))
         summary = read_summary(named, self._store, self._snapshots, self._summary_options)
@@ -214,6 +218,7 @@ class DashboardService:
         revisions = (one for one in self._store.revisions(record.canary) if one.revision == record.revision)
         analysis = newest(one for one in revisions if one.started_at and one.started_at <= record.started_at)
         analysis = newest(await self._read_whole(filter(None, [analysis])))
+
         described = self._describe_rollback(record)
         return described | {
             "weight": self._snapshots.weight(canary) if canary is not None and described["current"] else None,
@@ -281,7 +286,10 @@ def _count(canaries: Ranking) -> dict[str, Any]:
 
 
 def _find_weight_before(record: Rollback, analysis: CanaryRevision | None) -> float | None:
-    """The rollback has no weights if it has changed no route itself. None if the weight is unknown."""
+    """The canary's weight before the rollback. None if it is unknown.
+
+    A rollback that has changed no route itself has no weights, so the record of the analysis gives the answer.
+    """
     earlier = [one.weight for one in (analysis.weights if analysis else ()) if one.since < record.started_at]
     return max((one.before for one in record.weights), default=earlier[-1] if earlier else None)
 
@@ -299,7 +307,10 @@ def _alert_document(record: Rollback) -> dict[str, Any] | None:
 
 
 def _list_markers(records: Sequence[CanaryRevision]) -> Iterator[timeline.Marker]:
-    """Pullback's own actions, such as a weight that it has set back, do not belong in the lane of people."""
+    """Yields the markers of the timeline.
+
+    Pullback's own actions, such as a weight that it has set back, move from the lane of people to that of the gates.
+    """
     of_people = {entry.text for record in records for entry in record.timeline if entry.is_by_person}
     for marker in timeline.list_markers(records):
         is_own = marker.lane is timeline.Lane.PEOPLE and marker.text not in of_people

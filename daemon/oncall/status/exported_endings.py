@@ -11,7 +11,7 @@ from daemon.util import system
 from daemon.util.concurrency.time_slices import iterate_in_slices
 
 _PERIOD = datetime.timedelta(days=30)
-"""The default retention. The newest records are kept for ever, and must not count for ever."""
+"""How long an ending counts: the default retention. The newest records are kept forever, but must not count forever."""
 _MAX_CHANGES = 100_000
 
 
@@ -23,7 +23,7 @@ class ExportedEndings:
         self._known: dict[CanaryRef, tuple[Ended, ...]] = {}
 
     async def read(self) -> list[tuple[CanaryRef, str, int]]:
-        """Each canary that exists has a number for each ending."""
+        """Counts the endings of the recent releases. Each canary that exists has a number for each kind of ending."""
         changed = self._changes.take()
         since = self._clock.now() - _PERIOD
         for ref in tuple(self._known) if changed is None else changed:

@@ -15,9 +15,15 @@ from daemon.oncall.status.policy.canary_health import CanaryHealth
 from daemon.util.concurrency.time_slices import iterate_in_slices
 
 _MAX_AGE_SECONDS = 20.0
-"""Some causes begin without a change of the store. At the usual 15 seconds, every second scrape renews a canary."""
+"""The age at which a canary is evaluated again, because some causes begin without a change of the store.
+
+At the usual 15 seconds, every second scrape renews a canary.
+"""
 _SCRAPE_SECONDS = 2.0
-"""Prometheus gives up after 10 seconds by default. In a very large cluster, the next scrape does the rest."""
+"""The time that one scrape may spend on evaluations.
+
+Prometheus gives up after 10 seconds by default. In a very large cluster, the next scrape does the rest.
+"""
 _MAX_CHANGES = 100_000
 _NO_CAUSE = "none"
 
@@ -35,7 +41,7 @@ class ExportedStates:
         self._changes = changes.follow_forever(_MAX_CHANGES)
         self._states: dict[CanaryRef, ExportedState] = {}
         self._evaluated_at: dict[CanaryRef, float] = {}
-        """Without the canaries that have changed since."""
+        """When each canary was last evaluated. The canaries that have changed since are missing."""
 
     async def read(self, report_error: Callable[[CanaryRef, Exception], None]) -> list[ExportedState]:
         loop = asyncio.get_running_loop()
@@ -50,7 +56,7 @@ class ExportedStates:
         return list(self._states.values())
 
     def _list_due(self, now: float) -> list[CanaryRef]:
-        """Those that are new, changed or deleted come first, and then the oldest."""
+        """The canaries to evaluate again. Those that are new, changed or deleted come first, and then the oldest."""
         changed = self._changes.take()
         for ref in tuple(self._evaluated_at) if changed is None else changed:
             self._evaluated_at.pop(ref, None)

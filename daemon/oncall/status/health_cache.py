@@ -41,11 +41,11 @@ from daemon.util.concurrency.time_slices import iterate_in_slices
 
 MAX_SUBSCRIBERS = 64
 MAX_CHANGES = 100
-"""Canaries that one report names. With more changes, everything counts as changed."""
+"""The most canaries that one report names. With more changes, everything counts as changed."""
 
 
 class Subscription:
-    """The changes since the last report, up to a limit."""
+    """Collects the canaries that have changed since the last report, up to a limit."""
 
     def __init__(self, limit: int = MAX_CHANGES) -> None:
         self._limit = limit
@@ -87,7 +87,10 @@ class ChangeFeed:
         self._recent: deque[CanaryRef] = deque(maxlen=MAX_CHANGES)
 
     def list_since(self, position: int) -> frozenset[CanaryRef] | None:
-        """For a caller that holds no connection. None if there are too many changes to name, or an unknown number."""
+        """The canaries that have changed after this position, for a caller that holds no connection.
+
+        Returns None if there are too many changes to name, or an unknown number.
+        """
         count = self.position - position
         return frozenset(itertools.islice(reversed(self._recent), count)) if 0 <= count <= len(self._recent) else None
 
@@ -101,14 +104,14 @@ class ChangeFeed:
         """Does nothing, because ``handle_change`` follows."""
 
     def follow_forever(self, limit: int) -> Subscription:
-        """For a part of this process, which takes no subscriber's place."""
+        """Returns a subscription that never ends, for a part of this process. It takes no subscriber's place."""
         subscription = Subscription(limit)
         self._followers.append(subscription)
         return subscription
 
     @contextmanager
     def subscribe(self) -> Iterator[Subscription | None]:
-        """None if there are too many subscribers, or if the feed is closed."""
+        """Yields a subscription, or None if there are too many subscribers or the feed is closed."""
         if self._closed or len(self._subscriptions) >= MAX_SUBSCRIBERS:
             yield None
             return
@@ -130,7 +133,7 @@ class ChangeFeed:
 
 
 class HealthReader:
-    """Reads memory only."""
+    """Evaluates the health of one canary. It reads only memory."""
 
     def __init__(
         self,
@@ -151,7 +154,7 @@ class HealthReader:
         return trust.withhold_assurance(canary, diagnose(self._read_facts(canary, protection)), self._read_doubt())
 
     def read_expecting(self, canary: Canary, protection: ProtectionState) -> CanaryHealth:
-        """For a pipeline, which relies on the ``protection`` even if nobody has asked for it."""
+        """The health for a pipeline, which relies on the ``protection`` even if nobody has asked for it."""
         return diagnose(dataclasses.replace(self._read_facts(canary, protection), is_for_pipeline=True))
 
     def _read_facts(self, canary: Canary, protection: ProtectionState | None) -> StatusFacts:
@@ -215,7 +218,10 @@ class HealthReader:
         )
 
     def _find_failed_acceptance(self, canary: Canary) -> GateAnswer | None:
-        """Without a controller, no phase shows that a revision waits at one of its first gates."""
+        """The answer of one of the first gates whose check has failed, or None.
+
+        Without a controller, no phase shows that a revision waits at one of these gates.
+        """
         record = None if canary.has_controller else self._gates.context.record(canary, WebhookType.CONFIRM_ROLLOUT)
         if record is None or record.is_ended:
             return None
@@ -263,15 +269,17 @@ def health_document(health: CanaryHealth) -> dict[str, Any]:
 
 MIN_INTERVAL_SECONDS = 0.3
 MAX_AGE_SECONDS = 10.0
-"""Soak times and results of checks change without a change of the store."""
+"""The age at which a health is evaluated again. Soak times and results of checks change without a change of the
+store."""
 _MAX_AGED = 20
-"""Canaries that one reading evaluates again because of their age: alerts must not wait for all of them."""
+"""The most canaries that one reading evaluates again because of their age. Alerts must not wait for all of them."""
 _MAX_CHANGES = 100_000
 
 
 @dataclasses.dataclass(slots=True)
 class KnownHealth:
-    """``row`` is the canary as the overview shows it. It is None until a request needs it."""
+    """The cached health of one canary. ``row`` is the canary as the overview shows it, or None until a request needs
+    it."""
 
     canary: Canary
     health: CanaryHealth
@@ -309,6 +317,7 @@ class HealthCache:
         # A request that arrives from now on can be about a later change, so it starts the next evaluation.
         self._next = None
         self._last = loop.time()
+
         changed = self._changes.take()
         doubt = self._read_doubt()
         doubt_kind = doubt.kind if doubt is not None else None
@@ -317,6 +326,7 @@ class HealthCache:
         self._doubt_kind = doubt_kind
         for ref in changed or ():
             self._known.pop(ref, None)
+
         found = []
         aged = 0
         async for canary in iterate_in_slices(self._store.canaries()):

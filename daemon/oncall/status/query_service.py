@@ -43,7 +43,7 @@ _GATES = (
     WebhookType.ROLLBACK,
 )
 _SETTLED_PHASES = frozenset({CanaryPhase.INITIALIZED, CanaryPhase.SUCCEEDED})
-"""The stable version has the revision of the canary."""
+"""The phases in which the stable version has the revision of the canary."""
 IN_PROGRESS_PHASES = UNDER_ANALYSIS | PRIMARY_CHANGING
 
 type ReadDoubt = Callable[[], trust.Doubt | None]
@@ -55,10 +55,10 @@ class CanaryStatus:
 
     canary: Canary
     profile: GateProfile | None
-    """``None`` if the canary names an unknown profile."""
+    """The canary's gate profile. None if the canary names an unknown one."""
     record: CanaryRevision | None
     weight: float | None
-    """``None`` if it is unknown."""
+    """The canary's weight. None if it is unknown."""
     rollback: str | None
     """The name of the record of the active rollback."""
     succeeded: bool
@@ -79,7 +79,7 @@ class CanaryStatus:
 
 
 class QueryService:
-    """Reads the store and the gates. Long lists do not block the event loop."""
+    """Answers queries from the store and the gates. Long lists do not block the event loop."""
 
     def __init__(
         self,
@@ -100,7 +100,7 @@ class QueryService:
         self._clock = clock
 
     async def canaries(self, is_selected: Callable[[Canary], bool]) -> AsyncIterator[dict[str, Any]]:
-        """Ordered by namespace and name."""
+        """Yields the documents of the selected canaries, ordered by namespace and name."""
         found = sorted(filter(is_selected, self._store.canaries()), key=lambda canary: canary.ref)
         async for canary in iterate_in_slices(found):
             yield self.canary(canary)
@@ -172,7 +172,10 @@ class QueryService:
         }
 
     def _describe_release(self, canary: Canary, record: CanaryRevision | None) -> dict[str, Any]:
-        """``release`` confirms the version that the document shows. ``pending`` is the one that has replaced it."""
+        """The fields ``release`` and ``pending`` of a canary's document.
+
+        ``release`` confirms the version that the document shows. ``pending`` is the one that has replaced it.
+        """
         deployed = self._find_deployed(canary)
         release = deployed_version.name_release(canary, deployed, record)
         if not deployed_version.is_pending(canary, deployed):
@@ -200,7 +203,7 @@ class QueryService:
         return canary_health.is_zero_unproved(canary, newest, self._store.workload(canary))
 
     def _describe_weight_source(self, canary: Canary) -> str:
-        """Empty if the weight is that of the routes."""
+        """Says where the weight comes from, as the end of its reason. Empty if the weight is that of the routes."""
         if canary.is_between_routes:
             return "; no route names a canary"
         if canary.is_by_replicas:
@@ -225,7 +228,7 @@ class QueryService:
         }
 
     def empty_routes(self, canary: Canary) -> list[str]:
-        """A service that is scaled to 0 on purpose has none."""
+        """Describes the routes that lead to no ready pod. A service that is scaled to 0 on purpose has none."""
         stable = self._store.stable_workload(canary)
         revisions = self._store.revisions(canary.ref)
         if alarms.is_switched_off(canary, stable, revisions, self._clock.now()):
@@ -245,7 +248,7 @@ class QueryService:
         return messages.revert_command(canary, find_restored(canary)) if has_steps_to_skip else None
 
     def canary_status(self, ref: CanaryRef) -> CanaryStatus | None:
-        """Returns ``None`` if the canary does not exist."""
+        """The facts that decide whether a person may change the canary. None if the canary does not exist."""
         canary = self._store.canary(ref)
         if canary is None:
             return None
@@ -265,7 +268,10 @@ class QueryService:
         )
 
     def _find_own_rollback(self, canary: Canary) -> str | None:
-        """A rollback that only waits for the pods of this revision does not prevent a request for its weight."""
+        """The name of the active rollback of the canary's revision, or None.
+
+        A rollback that only waits for the pods of this revision does not prevent a request for its weight.
+        """
         name = self._context.active_rollback(canary)
         record = self._store.record(canary.ref, name) if name is not None else None
         return name if record is None or record.revision in {"", canary.revision} else None
@@ -303,12 +309,12 @@ class QueryService:
         return self._snapshots.weight(canary) or 0.0
 
     async def rollbacks(self, selection: RollbackFilter) -> AsyncIterator[dict[str, Any]]:
-        """Newest first."""
+        """Yields the documents of the selected rollbacks, the newest first."""
         async for record in iterate_in_slices(selection.select(self._store.all_records(), self._store.find_ref)):
             yield self.rollback(record)
 
     def rollback(self, record: Rollback) -> dict[str, Any]:
-        """With the name that all texts give its version."""
+        """The document of a rollback, with the name that all texts give its version."""
         canary = self._store.canary(record.canary)
         recorded = canary.configuration.find_at(record.revision, record.started_at) if canary is not None else None
         return rollback_document(record) | {"versionName": add_suffix(self.find_version(record), recorded) or None}
@@ -334,7 +340,8 @@ class QueryService:
         return counts
 
     def read_release(self, canary: Canary) -> tuple[CanaryVerdict, TrafficLimit]:
-        """The recorded verdict, so that all replicas report the same."""
+        """The verdict on the canary, and its traffic limit. The verdict is the recorded one, so that all replicas
+        agree."""
         verdict = read_verdict(self._context.record(canary))
         return verdict, self._snapshots.limit(canary, self._states.get(canary.ref))
 
@@ -363,7 +370,7 @@ def name_controller(canary: Canary) -> str:
 
 
 def _pause_document(canary: Canary, limit: TrafficLimit) -> dict[str, Any]:
-    """``pause`` names the single pause, or else the freeze."""
+    """The fields about the pause and the freeze of a canary. ``pause`` names the single pause, or else the freeze."""
     freeze = canary.freeze
     by, reason = (
         (freeze.by, freeze.reason) if freeze and not canary.paused else (canary.paused_by, canary.paused_reason)
@@ -394,6 +401,7 @@ def _verdict_document(
             "requests": check.detail,
             "verdict": verdict | {"isCurrent": is_current, "rule": check.verdict.rule or None},
         }
+
     if (hold := canary.current_hold) is not None and hold.is_active:
         document["hold"] = {
             "since": timestamp(hold.since),

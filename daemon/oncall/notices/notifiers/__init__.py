@@ -29,7 +29,8 @@ class NotifierDependencies:
     """What all notifiers share. The caller closes it."""
 
     session: aiohttp.ClientSession
-    """For all HTTP requests, also those of Slack's SDK. Its ``trust_env`` decides whether proxies are used."""
+    """The session for all HTTP requests, also those of Slack's SDK. Its ``trust_env`` decides whether proxies are
+    used."""
     client: KubernetesClient
     clock: system.Clock
 
@@ -42,7 +43,7 @@ class NotifierKind(Protocol):
     Options: type[NotifierOptions]
 
     def build(self, options: Any, dependencies: NotifierDependencies) -> Notifier:
-        """``options`` is an instance of ``Options``."""
+        """Builds the notifier of one channel. ``options`` is an instance of ``Options``."""
         ...
 
 
@@ -52,7 +53,10 @@ def find_kinds() -> dict[str, NotifierKind]:
 
 
 def validate(channels: Mapping[str, Mapping[str, Any]]) -> None:
-    """Raises ConfigurationError with all invalid fields. Also reads the files with secrets."""
+    """Checks the options of the channels, and reads the files with secrets.
+
+    Raises ConfigurationError with all invalid fields.
+    """
     parse_entries(channels, find_kinds(), SETTING)
 
 
@@ -65,4 +69,5 @@ def build(channels: Mapping[str, Mapping[str, Any]], dependencies: NotifierDepen
 Timeout = Annotated[
     float, pydantic.BeforeValidator(parse_seconds), pydantic.Field(gt=0, le=60, allow_inf_nan=False, strict=True)
 ]
-"""Seconds, as a number or as ``500ms``, ``10s``. At most a minute, because other channels may wait for this one."""
+"""A time limit in seconds, as a number or as ``500ms``, ``10s``. At most a minute, because other channels may wait for
+this one."""

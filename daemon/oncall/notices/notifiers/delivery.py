@@ -44,11 +44,11 @@ class Body(NamedTuple):
     story: str
     steps: tuple[Advice, ...]
     other_commands: tuple[str, ...]
-    """Those that no step has."""
+    """The commands that no step has."""
 
 
 def split_body(summary: NoticeSummary) -> Body:
-    """A description that a caller has replaced stays in one piece."""
+    """Splits the description into its story, steps and other commands. One that a caller has replaced stays whole."""
     account = summary.account
     if account.body != summary.description:
         return Body(summary.description, (), summary.commands)
@@ -71,7 +71,7 @@ def select_commands(commands: Iterable[str], *, max_length: int, max_total: int)
 
 
 def shorten_key(key: str, limit: int) -> str:
-    """At most ``limit`` characters. Different keys stay different."""
+    """Shortens a key to at most ``limit`` characters. Different keys stay different."""
     if len(key) <= limit:
         return key
     return f"{key[: limit - 17]}-{hashlib.sha256(key.encode()).hexdigest()[:16]}"
@@ -88,7 +88,7 @@ def to_mapping(facts: Iterable[Fact], max_length: int) -> dict[str, str]:
 
 
 def to_json(document: Mapping[str, Any]) -> bytes:
-    """Compact JSON in UTF-8. The signature of a webhook covers exactly these bytes."""
+    """Encodes a document as compact JSON in UTF-8. The signature of a webhook covers exactly these bytes."""
     return json.dumps(document, ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode()
 
 
@@ -98,7 +98,7 @@ def to_json(document: Mapping[str, Any]) -> bytes:
 _MAX_BODY_BYTES = 64 * 1024
 _MAX_QUOTED_CHARACTERS = 300
 _MIN_SECRET_LENGTH = 6
-"""Shorter parts of a URL's path and query are not removed from errors, because ordinary texts contain them too."""
+"""The shortest part of a URL's path or query that is removed from errors. Ordinary texts contain shorter ones too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -122,7 +122,7 @@ class HttpClient:
     def __init__(
         self, service: str, dependencies: NotifierDependencies, *, timeout: float, temporary_error_text: str = ""
     ) -> None:
-        """``service`` is its name in errors, ``timeout`` the seconds for a whole request.
+        """``service`` is the name of the service in errors, and ``timeout`` the seconds for a whole request.
 
         ``temporary_error_text`` is a text in lower case, by which the service reports an error that a person can
         correct, for example an invalid key. The delivery is then repeated, whatever the status is.
@@ -142,8 +142,11 @@ class HttpClient:
         secrets: Collection[str] = (),
         is_url_secret: bool = False,
     ) -> PostResponse:
-        """Raises Unavailable, RateLimited or Rejected. These errors contain none of the ``secrets``, and with
-        ``is_url_secret`` only the host and the port of the URL."""
+        """Sends a JSON body with POST.
+
+        Raises Unavailable, RateLimited or Rejected. These errors contain none of the ``secrets``, and with
+        ``is_url_secret`` only the host and the port of the URL.
+        """
         secrets = [*secrets, *(_find_secrets(str(url)) if is_url_secret else ())]
         return await self._send(
             method="POST", url=url, body=body, headers={"Content-Type": "application/json", **headers}, secrets=secrets
@@ -178,6 +181,7 @@ class HttpClient:
         except (aiohttp.ClientError, OSError) as error:
             # Without its cause: the text can contain the URL, and with it the token of a webhook.
             raise errors.Unavailable(f"{service}: {http_responses.describe(error)}") from None
+
         if 200 <= status <= 299 or (method, status) == ("GET", 404):
             return PostResponse(status, content)
         text = http_responses.hide(content.decode(errors="replace"), secrets)

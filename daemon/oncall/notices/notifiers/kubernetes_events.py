@@ -22,9 +22,11 @@ KIND = "kubernetes-events"
 COMPONENT = "pullback"
 
 _MAX_NAME_LENGTH = 253
+"""The API server's limit for the name of an Event."""
 _MAX_REASON_LENGTH = 128
+"""The API server's limit for the reason of an Event."""
 _MAX_MESSAGE_BYTES = 1024
-"""Limits of the API server."""
+"""The API server's limit for the message of an Event."""
 _ROLLBACK_KIND = ObjectKind(ROLLBACKS.api_version, ROLLBACKS.kind)
 
 
@@ -42,7 +44,7 @@ class EventsNotifier:
     style = ChannelStyle.EVENTS
     closes_incidents = False
     is_idempotent = True
-    """A repeated notice has no effect, so its start needs no entry in the record."""
+    """Says that a repeated notice has no effect, so that the start of a notice needs no entry in the record."""
 
     def __init__(self, client: KubernetesClient) -> None:
         self._client = client
@@ -59,6 +61,7 @@ class EventsNotifier:
         has_caveat = summary.account.is_warning
         is_good_news = summary.state is RollbackState.COMPLETED and not (summary.record_uid or has_caveat)
         is_warning = summary.state is RollbackState.ACTION_REQUIRED or not (reference or is_good_news)
+
         objects = (
             (summary.canary_kind, summary.canary_object or summary.canary, summary.canary_uid),
             (_ROLLBACK_KIND, summary.record, summary.record_uid),
@@ -113,6 +116,9 @@ def _build_event(notice: Notice, kind: ObjectKind, name: str, uid: str, *, is_wa
 
 
 def _build_reason(key: str) -> str:
-    """The key in CamelCase, as ``kubectl`` shows reasons. Without its counters, so that a selector finds each event."""
+    """The reason of an Event: the key in CamelCase, as ``kubectl`` shows reasons.
+
+    The counters of the key are left out, so that a selector finds each event.
+    """
     words = [word for word in re.findall(r"[A-Za-z0-9]+", key) if not word.isdigit()]
     return "".join(word[:1].upper() + word[1:] for word in words)[:_MAX_REASON_LENGTH] or "Rollback"

@@ -17,7 +17,10 @@ from daemon.util.parsing import text
 KIND = "microsoft-teams"
 
 _MAX_BODY_BYTES = 13_000
-"""Teams accepts about 28 KB, and can count two bytes for each character. A workflow answers 202 before it fails."""
+"""The size limit for the body of a card.
+
+Teams accepts about 28 KB, and can count two bytes for each character. A workflow answers 202 before it fails.
+"""
 _MAX_TITLE_LENGTH = 300
 _MAX_TEXT_LENGTH = 1_200
 _MAX_NAME_LENGTH = 100
@@ -106,7 +109,7 @@ def _build_body(summary: NoticeSummary) -> list[dict[str, Any]]:
 
 
 def _list_details(summary: NoticeSummary) -> Iterator[dict[str, Any]]:
-    """The most important one first."""
+    """Yields the paragraphs below the head of a card, the most important one first."""
     body = delivery.split_body(summary)
     for step in body.steps[:_MAX_ENTRIES]:
         yield _paragraph(_run(text.truncate_line(step.lead_in, _MAX_TEXT_LENGTH)))
@@ -128,5 +131,5 @@ def _paragraph(*runs: dict[str, Any]) -> dict[str, Any]:
 
 
 def _run(content: str, **style: Any) -> dict[str, Any]:
-    """Unlike a ``TextBlock`` and a ``FactSet``, a ``TextRun`` interprets no Markdown."""
+    """Builds a ``TextRun``. Unlike a ``TextBlock`` and a ``FactSet``, it interprets no Markdown."""
     return {"type": "TextRun", "text": content or "-", **style}

@@ -29,7 +29,7 @@ _MAX_FACTS = 40
 _MAX_COMMANDS = 20
 _MAX_LINKS = 20
 _STATUS_PAUSES = (0.0, 0.25, 0.5, 1.0, 2.0)
-"""Seconds before each question whether a request has been processed."""
+"""The seconds to wait before each question whether a request has been processed."""
 _ALREADY_CLOSED = ("does not exist", "already closed")
 
 
@@ -82,7 +82,7 @@ class OpsgenieNotifier:
     style = ChannelStyle.INCIDENT
 
     def __init__(self, options: Options, dependencies: NotifierDependencies, service: str = "Opsgenie") -> None:
-        """``service`` is the name in errors."""
+        """``service`` is the name of the service in errors."""
         self._options = options
         self._key = Secret(options.api_key_file)
         self._alerts_url = options.url.rstrip("/") + "/v2/alerts"
@@ -114,12 +114,16 @@ class OpsgenieNotifier:
         return alias
 
     async def _post(self, url: yarl.URL, body: dict[str, Any], harmless: tuple[str, ...] = ()) -> None:
-        """The status 202 only means that the request is queued. ``harmless``: results that are as good as a success."""
+        """Posts a request, and asks for its result, because the status 202 only means that the request is queued.
+
+        ``harmless`` has the results that are as good as a success.
+        """
         key = self._key.read()
         headers = {"Authorization": f"GenieKey {key}"}
         request = (await self._http.post(url, delivery.to_json(body), headers, secrets=[key])).field("requestId")
         if not isinstance(request, str):
             return  # another service with this API, which has no queue to ask about
+
         status_url = yarl.URL(f"{self._alerts_url}/requests/{urllib.parse.quote(request, safe='')}", encoded=True)
         for pause in _STATUS_PAUSES:
             await asyncio.sleep(pause)
@@ -129,6 +133,7 @@ class OpsgenieNotifier:
                 return  # the key has no read access, so a repetition could not be verified either
             if answer.status == 404:
                 continue
+
             # Opsgenie wraps the result in `data`. The reference of Jira Service Management shows it without.
             place = ("data",) if answer.field("data") else ()
             result = text.truncate_line(http_responses.hide(str(answer.field(*place, "status")), [key]), 200)
@@ -159,7 +164,8 @@ class OpsgenieNotifier:
 
 
 def _build_description(notice: Notice) -> str:
-    """The text with at most half of the limit, then complete commands, then the links if all of them fit."""
+    """Builds the description of an alert: the text with at most half of the limit, then complete commands, then the
+    links if all of them fit."""
     summary = notice.summary
     limit = _MAX_DESCRIPTION_LENGTH
     description = text.truncate(text.clean(summary.description).strip(), limit // 2)
@@ -175,7 +181,7 @@ def _build_description(notice: Notice) -> str:
 
 
 def _build_details(summary: NoticeSummary) -> dict[str, str]:
-    """Names and values within the limit for all of them together."""
+    """Builds the details of an alert: the names and values that fit into the limit for all of them together."""
     values = {
         "namespace": summary.namespace,
         "canary": summary.canary,

@@ -16,10 +16,13 @@ _MAX_KEY_LENGTH = 255
 _MAX_SUMMARY_LENGTH = 1024
 _MORE_STEPS = "The details have further steps."
 _MAX_FACTS = 60
+"""The most facts in one event."""
 _MAX_FACT_LENGTH = 1500
+"""The length at which the value of a fact is cut."""
 _MAX_COMMANDS = 20
+"""The most commands in one event."""
 _MAX_LINKS = 20
-"""All of them together are far below the 512 KB that an event can have."""
+"""The most links in one event. Facts, commands and links together stay far below the 512 KB that an event can have."""
 
 _SEVERITIES = {
     Severity.P1: "critical",
@@ -113,7 +116,10 @@ def _limit_line(value: str) -> str:
 
 
 def _build_summary(notice: Notice) -> str:
-    """Each step has a line. It stands whole or not at all, because a truncated command could have another effect."""
+    """Builds the summary of an incident: the title and the story, and then a line for each step.
+
+    A step stands whole or not at all, because a truncated command could have another effect.
+    """
     title = delivery.format_title(notice.summary)
     body = delivery.split_body(notice.summary)
     story = text.to_single_line(body.story)

@@ -30,7 +30,7 @@ from daemon.util.parsing.lenient import mapping, sequence
 KIND = "slack"
 
 EVENT_TYPE = "pullback_rollback"
-"""Type of the metadata, by which Pullback recognises its own messages."""
+"""The type of the metadata by which Pullback recognizes its own messages."""
 
 # Errors that Slack returns with status 200, by what they mean for the delivery.
 _TEMPORARY_ERRORS = frozenset({
@@ -47,20 +47,21 @@ _ACCESS_ERRORS = frozenset({
     "restricted_action_read_only_channel", "restricted_action_thread_locked", "restricted_action_thread_only_channel",
     "team_access_not_granted", "team_not_found", "token_expired", "token_revoked", "two_factor_setup_required",
 })  # fmt: skip
-"""A person can correct these in Slack, so the delivery is repeated."""
+"""The errors that a person can correct in Slack, so that the delivery is repeated."""
 _MESSAGE_LOST_ERRORS = frozenset({
     "cannot_reply_to_message", "cant_update_message", "edit_window_closed", "message_not_found", "thread_not_found",
 })  # fmt: skip
-"""The message was deleted, or can no longer be changed."""
+"""The errors that mean that the message was deleted, or can no longer be changed."""
 
 _MESSAGES_PER_PAGE = 200
+"""How many messages the search for a message reads with one request."""
 _MAX_PAGES = 5
-"""Limits for the search for a message."""
+"""The most pages that the search for a message reads."""
 _CLOCK_TOLERANCE_SECONDS = 300
 _MAX_PROBLEM_LENGTH = 500
 
 SlackUser = Annotated[str, pydantic.Field(pattern=r"^[UW][A-Z0-9]{2,20}$")]
-"""A member ID. Names and e-mail addresses in Slack can change."""
+"""A member ID in Slack. It identifies a person, whose name and e-mail address can change."""
 
 
 def _check_kubernetes_user(name: str) -> str:
@@ -78,7 +79,7 @@ KubernetesUser = Annotated[
 """A user name as ``kubectl auth whoami`` prints it."""
 
 _CHANNEL_MENTIONS = "<!here>", "<!channel>", "<!everyone>"
-"""In a thread, these notify nobody."""
+"""The mentions of a whole channel. In a thread, they notify nobody."""
 _MENTION = r"^(<(!here|!channel|!everyone|!subteam\^[A-Z0-9]+|@[A-Z0-9]+)>( |$))*$"
 
 
@@ -125,7 +126,7 @@ class SlackNotifier:
         self._mention = options.mention
         self._channel = options.channel
         self._channel_id = options.channel
-        """Slack returns the id when a message is posted. The search for messages needs it."""
+        """The ID of the channel, which Slack returns when a message is posted. The search for messages needs it."""
         self.slack = SlackClient(options, dependencies)
 
     async def deliver(self, notice: Notice, reference: str, *, uncertain: bool) -> str:
@@ -150,12 +151,13 @@ class SlackNotifier:
         return await self._post(message, notice, self._channel)
 
     def _build_message(self, notice: Notice, *, may_mention: bool = True) -> slack_blocks.SlackMessage:
-        """An update keeps the mention, and Slack notifies nobody of it."""
+        """Builds the message, with the mention if it is a page. An update keeps the mention, and Slack notifies
+        nobody."""
         mention = self._mention if notice.is_page and may_mention else ""
         return slack_blocks.build_message(notice.summary, has_buttons=self.options.buttons is not None, mention=mention)
 
     async def _update(self, notice: Notice, reference: str) -> bool:
-        """False if the message does not exist any more."""
+        """Updates the message that ``reference`` names. Returns False if it does not exist any more."""
         channel, _, ts = reference.partition(":")
         message = self._build_message(notice)
         try:
@@ -192,14 +194,20 @@ class SlackNotifier:
         return reference
 
     async def _call_channel(self, message: slack_blocks.SlackMessage, notice: Notice, *, uncertain: bool) -> None:
-        """The call has a key of its own, so that no search takes it for the message about the rollback."""
+        """Posts a reply that mentions the whole channel as a message of its own.
+
+        The message has its own key, so that no search takes it for the message about the rollback.
+        """
         summary = dataclasses.replace(notice.summary, dedup_key=f"{notice.summary.dedup_key}/{notice.key}")
         call = dataclasses.replace(notice, summary=summary)
         if not (uncertain and await self._find_message(call)):
             await self._post(message, call, self._channel)
 
     async def _post(self, message: slack_blocks.SlackMessage, notice: Notice, destination: str) -> str:
-        """``destination`` is a channel, or the reference of the message to which this one replies."""
+        """Posts a message, and returns its reference.
+
+        ``destination`` is a channel, or the reference of the message to which this one replies.
+        """
         channel, _, thread = destination.partition(":")
         # Slack notifies only people who follow the thread. If a person must act, the reply is also shown in the
         # channel.
@@ -218,6 +226,7 @@ class SlackNotifier:
             unfurl_links=False,
             unfurl_media=False,
         )
+
         if not response.get("channel") or not response.get("ts"):
             raise errors.Unavailable("Slack: chat.postMessage answered without channel and ts")
         if not thread:
@@ -247,7 +256,7 @@ class SlackNotifier:
 
 
 class SlackClient:
-    """Calls the API and maps its errors. It does not retry, because the caller repeats the delivery."""
+    """Calls Slack's API and maps its errors. It does not retry, because the caller repeats the delivery."""
 
     def __init__(self, options: Options, dependencies: NotifierDependencies) -> None:
         self._timeout = options.timeout
@@ -264,7 +273,7 @@ class SlackClient:
         self.api.proxy = None
 
     async def call(self, method: Callable[..., Awaitable[AsyncSlackResponse]], **arguments: Any) -> AsyncSlackResponse:
-        """Raises NotFound if the message does not exist any more, and the errors of ``Notifier``."""
+        """Calls a method of the API. Raises NotFound if the message is gone, and the errors of ``Notifier``."""
         self.api.token = self._token.read()
         try:
             # The SDK sets no timeout for a session of the caller.
@@ -314,6 +323,7 @@ class SlackClient:
         reason = f"{code} {'; '.join(map(str, details))}".strip() or "no reason given"
         problem = f"{self._name}: HTTP {status}: {reason}"
         problem = http_responses.hide(problem, [self._token.read()])[:_MAX_PROBLEM_LENGTH]
+
         if code in _MESSAGE_LOST_ERRORS:
             return errors.NotFound(problem)
         if status == 429 or code in _RATE_LIMIT_ERRORS:

@@ -25,17 +25,22 @@ _MAX_HEADER_LENGTH = 150
 _MAX_SECTION_LENGTH = 3000
 _MAX_FIELD_LENGTH = 2000
 _MAX_TEXT_BYTES = 3999
-"""Of ``text``. Slack rejects the update of a message with a longer one (msg_too_long)."""
+"""The size limit for the ``text`` of a message. Slack rejects an update with a longer one (msg_too_long)."""
 _MAX_DIALOG_TITLE_LENGTH = 24
 _FENCE_LENGTH = len("```\n\n```")
 _MAX_BLOCKS = 50
 _MAX_FIELDS_PER_SECTION = 10
 _MAX_TOTAL_LENGTH = 12_000
-"""Characters in all blocks. Slack rejects messages with too many (msg_blocks_too_long), but documents no limit."""
+"""The most characters in all blocks together.
+
+Slack rejects messages with too many (msg_blocks_too_long), but documents no limit.
+"""
 _MAX_FACTS = 40
+"""The most facts in a message. More would make it hard to read."""
 _MAX_COMMANDS = 10
+"""The most steps, and the most other commands, in a message. More would make it hard to read."""
 _MAX_LINKS = 10
-"""More would make the message hard to read."""
+"""The most links in a message. More would make it hard to read."""
 _MAX_STEP_LENGTH = 500
 _MAX_LINK_NAME_LENGTH = 80
 _MAX_URL_LENGTH = 1500
@@ -55,12 +60,12 @@ _BUTTONS = {
     Button.NOT_YET: {"text": "Not yet"},
 }
 BUTTON_PREFIX = "pullback-"
-"""Of the ``action_id`` of each button. The name of the button follows."""
+"""The start of the ``action_id`` of each button. The name of the button follows."""
 _ENTITIES = {"&": "&amp;", "<": "&lt;", ">": "&gt;"}
 
 DIALOG_ID = "pullback-dialog"
 REASON = "reason"
-"""``block_id`` and ``action_id`` of the input."""
+"""The ``block_id`` and the ``action_id`` of the input for the reason in a dialog."""
 MAX_REASON_LENGTH = 500
 _REASON_BLOCK = {
     "type": "input",
@@ -98,6 +103,7 @@ def build_message(summary: NoticeSummary, *, has_buttons: bool = False, mention:
     for step in body.steps[:_MAX_COMMANDS]:
         blocks.append({"type": "section", "text": _plain(text.clean(step.lead_in), _MAX_STEP_LENGTH)})
         blocks += _command_blocks([step.command])
+
     # Commands have priority over facts.
     buttons = [_button_block(summary)] if has_buttons and summary.buttons else []
     last_blocks = [
@@ -108,18 +114,22 @@ def build_message(summary: NoticeSummary, *, has_buttons: bool = False, mention:
     ]
     free = _MAX_TOTAL_LENGTH - sum(map(_text_length, (*blocks, *last_blocks)))
     blocks += _fact_blocks(summary.facts, free)
+
     short_text = escape(f"{title}\n{text.clean(summary.description).strip()}".strip(), _MAX_SECTION_LENGTH)
     return SlackMessage(short_text, (*blocks, *last_blocks)[:_MAX_BLOCKS])
 
 
 def _choose_emoji(summary: NoticeSummary) -> str:
-    """A rollback can be complete while the service still fails. A check mark would let people sleep on."""
+    """The emoji before a title: that of the state, or a warning sign.
+
+    A rollback can be complete while the service still fails. A check mark would let people sleep on.
+    """
     is_warning = summary.account.affects_users or summary.account.is_warning
     return "⚠️" if is_warning and summary.state is not RollbackState.ACTION_REQUIRED else _EMOJI[summary.state]
 
 
 def build_reply(notice: Notice, mention: str) -> SlackMessage:
-    """One line for the thread. ``mention`` is markup from the configuration. Only a page has it."""
+    """Builds a reply for the thread. ``mention`` is markup from the configuration, and only a page gets it."""
     summary = notice.summary
     title = delivery.format_title(summary)
     news = text.clean(notice.text).strip()
@@ -144,7 +154,7 @@ def build_result(line: str, details: str) -> SlackMessage:
 
 
 def build_refusal(problem: str, command: str) -> SlackMessage:
-    """Why an action is not carried out, and the command that does it."""
+    """The message that says why an action is not carried out, and shows the command that does it."""
     line = f"Nothing is changed. {text.clean(problem)}"
     blocks = [{"type": "section", "text": _plain(line, _MAX_SECTION_LENGTH)}]
     if command:
@@ -264,7 +274,7 @@ def _link_blocks(links: Sequence[Link]) -> list[Block]:
 
 
 def _format_link(link: Link) -> str:
-    """``<url|name>``. Empty for a URL that could end the markup early, or that is not http or https."""
+    """Formats a link as ``<url|name>``. Empty for a URL that could end the markup early, or is not http or https."""
     url = link.url
     is_valid = url.startswith(("http://", "https://")) and len(url) <= _MAX_URL_LENGTH and text.clean(url) == url
     if not is_valid or any(character.isspace() or character in '<>|`"' for character in url):

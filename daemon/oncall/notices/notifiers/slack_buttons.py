@@ -29,19 +29,22 @@ from daemon.util.parsing.lenient import mapping
 _BACKOFF_INITIAL_SECONDS = 0.5
 _BACKOFF_MAX_SECONDS = 60.0
 _STABLE_SECONDS = 30.0
-"""After a connection of this duration, the next one is opened without a long pause."""
+"""A connection that has lasted this long counts as stable, so the next one is opened without a long pause."""
 _HEARTBEAT_SECONDS = 20.0
 _CONNECT_SECONDS = 10.0
 _DRAIN_SECONDS = 30.0
 _MAX_MESSAGE_BYTES = 1024 * 1024
 _MAX_CLICKS = 20
-"""Clicks that are handled at the same time. Slack reports an error to the person if another one is not acknowledged."""
+"""The most clicks that are handled at the same time.
+
+A further click is not acknowledged, so Slack reports an error to the person.
+"""
 _MAX_REMEMBERED = 1000
 _PROBLEMS = {
     "too_many_websockets": "the app has too many connections; Slack allows 10, and every replica opens one",
     "link_disabled": "Socket Mode is switched off in the settings of the app",
 }
-"""Reasons of a `disconnect` message that a new connection does not solve. The others only announce a new server."""
+"""The reasons of a ``disconnect`` message that a new connection does not solve. Others only announce a new server."""
 
 
 class SlackSocket:
@@ -82,7 +85,7 @@ class SlackSocket:
         self._report_to(self._names, http_responses.hide(problem, [self._app_token.read()]))
 
     async def run(self) -> None:
-        """Stays connected until it is cancelled."""
+        """Keeps a connection to Slack open until it is cancelled."""
         failures = 0
         loop = asyncio.get_running_loop()
         try:
@@ -129,7 +132,7 @@ class SlackSocket:
             raise errors.Unavailable(f"Slack: WebSocket: {http_responses.describe(error)}") from None
 
     async def _read(self, socket: aiohttp.ClientWebSocketResponse, ended: asyncio.Future[None]) -> None:
-        """Sets the result of ``ended`` when Slack announces the end of the connection.
+        """Reads the messages of one connection. Sets the result of ``ended`` when Slack announces its end.
 
         Slack still sends clicks through this connection until it closes it, so it is read for some more seconds.
         """
@@ -183,7 +186,7 @@ class SlackSocket:
 
 
 def _decode(message: aiohttp.WSMessage) -> Mapping[str, Any]:
-    """An empty envelope for a message that is not a JSON object."""
+    """Decodes the envelope in a WebSocket message. Returns an empty one if the message is not a JSON object."""
     try:
         envelope = json_reader.loads(message.data) if message.type is aiohttp.WSMsgType.TEXT else None
     except ValueError:
@@ -194,7 +197,7 @@ def _decode(message: aiohttp.WSMessage) -> Mapping[str, Any]:
 # -- clicks and confirmed dialogs
 
 _EVIDENCE_KEY = "evidence"
-"""In the metadata of the reply with the evidence, so that it is posted once."""
+"""The key in the metadata of the reply with the evidence, by which that reply is posted only once."""
 
 
 class ButtonHandler(Protocol):
@@ -259,7 +262,7 @@ class Submission(pydantic.BaseModel):
 
 
 def read_interaction(payload: Mapping[str, Any]) -> ButtonClick | Submission | None:
-    """None if the payload is not about Pullback's buttons."""
+    """Parses a click or a confirmed dialog. Returns None if the payload is not about Pullback's buttons."""
     try:
         match payload.get("type"):
             case "block_actions":
@@ -272,7 +275,7 @@ def read_interaction(payload: Mapping[str, Any]) -> ButtonClick | Submission | N
 
 
 class SlackInteractions:
-    """The interactions of one Slack app. ``channels`` are its channels by their name in the settings."""
+    """Handles the interactions of one Slack app. ``channels`` are its channels by their name in the settings."""
 
     def __init__(self, channels: Mapping[str, SlackNotifier], handler: ButtonHandler) -> None:
         self._channels = channels
@@ -281,7 +284,10 @@ class SlackInteractions:
         self._posting_evidence = asyncio.Lock()
 
     async def handle(self, payload: Mapping[str, Any]) -> None:
-        """Ignores payloads that are not about Pullback's buttons. Raises ExternalError if Slack does not answer."""
+        """Handles a click or a confirmed dialog, and ignores payloads that are not about Pullback's buttons.
+
+        Raises ExternalError if Slack does not answer.
+        """
         interaction = read_interaction(payload)
         if isinstance(interaction, ButtonClick):
             await self._handle_click(interaction)
@@ -294,6 +300,7 @@ class SlackInteractions:
             **clicked.target.model_dump(), button=clicked.button, message=f"{clicked.channel}:{clicked.ts}", choice=""
         )
         click = self._build_click(clicked.person, target)
+
         try:
             dialog = await self._handler.prepare(click)
         except ClickRefusedError as error:
@@ -302,6 +309,7 @@ class SlackInteractions:
         if dialog is None:
             await self._run(click, "")
             return
+
         metadata = target.model_copy(update={"choice": dialog.choice}).model_dump_json()
         view = slack_blocks.build_dialog(dialog, metadata)
         try:
@@ -340,7 +348,7 @@ class SlackInteractions:
             await self._show_refusal(click, error)
 
     async def _post_evidence(self, click: Click, reply: Reply) -> None:
-        """Posts it unless the thread already has it, for example after a double click."""
+        """Posts the evidence unless the thread already has it, for example after a double click."""
         channel, _, thread = click.message.partition(":")
         payload = {"dedup_key": click.key, "key": _EVIDENCE_KEY}
 
@@ -371,7 +379,7 @@ class SlackInteractions:
         )
 
     async def _show_refusal(self, click: Click, error: ClickRefusedError) -> None:
-        """Only the person who has clicked sees it."""
+        """Shows a refusal only to the person who has clicked."""
         message = slack_blocks.build_refusal(str(error), error.command)
         await self._slack.call(
             self._slack.api.chat_postEphemeral,

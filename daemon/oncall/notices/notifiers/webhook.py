@@ -20,11 +20,12 @@ from daemon.util.parsing import formats, text
 KIND = "webhook"
 
 VERSION = "1"
-"""Version of the document. A new field does not change it. A removed field or a new meaning does."""
+"""The version of the document. A new field does not change it. A removed field or a new meaning does."""
 
 _MAX_TEXT_LENGTH = 4_000
+"""The most characters in one text of the document."""
 _MAX_ENTRIES = 50
-"""Characters of a text, and number of facts, links and commands."""
+"""The most facts, links and commands in the document, for each of the three."""
 
 
 class Options(NotifierOptions):
@@ -73,6 +74,7 @@ class WebhookNotifier:
         body = delivery.to_json(_build_document(notice))
         timestamp = str(int(self._clock.now().timestamp()))
         headers = {"Idempotency-Key": key, "X-Pullback-Timestamp": timestamp}
+
         url = self._url if self._secret_url is None else self._secret_url.read()
         secrets = []
         if self._secret is not None:

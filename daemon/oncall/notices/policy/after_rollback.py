@@ -13,11 +13,11 @@ from daemon.oncall.notices.policy import alarms, due, incidents
 from daemon.oncall.notices.policy.due import DueNotice, ReleaseFacts
 
 KEY = "after-rollback"
-"""It has no attempt, because a retry of the release opens no second incident."""
+"""The key of the page about harm after a rollback. It has no attempt, because a retry opens no second incident."""
 EARLIER_KEYS = "left-content-", "staying-pods-"
-"""Of the pages that this one replaces. Their incidents can be open during an upgrade."""
+"""The keys of the pages that the page with ``KEY`` replaces. Their incidents can be open during an upgrade."""
 _RETURN_SECONDS = 5.0
-"""The failure of a release can arrive before the scale-down of its canary."""
+"""How long the harm must last before its page. The failure of a release can arrive before its canary's scale-down."""
 
 
 def find_harm(facts: ReleaseFacts) -> Iterator[DueNotice]:
@@ -49,7 +49,7 @@ def is_stable_paged(facts: ReleaseFacts) -> bool:
 
 
 def _has_other_incident(facts: ReleaseFacts) -> bool:
-    """People have been paged for stable already: after its promotion, or because it has no ready pod."""
+    """Whether people have been paged for stable already: after its promotion, or because it has no ready pod."""
     is_paged = any(incidents.is_paged(facts, record, "outage-", *EARLIER_KEYS) for record in facts.recent)
     return is_paged or bake_failures.find_open(facts.rollbacks, facts.revisions, facts.now) is not None
 
@@ -70,7 +70,10 @@ def _read_stopped(facts: ReleaseFacts, record: CanaryRevision) -> remaining_harm
 
 
 def find_recoveries(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """After a rollback for harm to both versions, people need to know that it has helped. A page has its own end."""
+    """Finds the notices that say that the service has recovered after a rollback.
+
+    After a rollback for harm to both versions, people need to know that it has helped. A page has its own end.
+    """
     for record in facts.recent:
         outage = outages.read_outage(record)
         if outage is None or outage.phase is not OutagePhase.RECOVERED or facts.now - outage.changed_at > due.MAX_AGE:

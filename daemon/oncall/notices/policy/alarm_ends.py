@@ -26,14 +26,14 @@ from daemon.oncall.accounts.rollbacks import name_reverted_workload
 from daemon.oncall.notices.policy import after_rollback, alarms, neighbor_page, revision_notices
 
 WATCH_SECONDS = 2.0
-"""The objects of one deployment arrive by separate watches."""
+"""A short wait before the end of an alarm is sent, because the objects of one deployment arrive by separate watches."""
 _CALM_SECONDS = 20.0
-"""A verdict or an alert can come back at once."""
+"""The usual wait before the end of an alarm is sent, because a verdict or an alert can come back at once."""
 _SYNC_TIME = datetime.timedelta(minutes=15)
-"""A GitOps tool applies its manifests again within this time, with the usual intervals."""
+"""The time within which a GitOps tool applies its manifests again, with the usual intervals."""
 _DURING_OUTAGE = "outage-", "lasting-", "stable-fails-"
 _AFTER_OUTAGE = "after-outage-", "staying-pods-"
-"""Only earlier releases send these, and ``left-content-``."""
+"""The keys of alarms after an outage. Only earlier releases of Pullback send these, and ``left-content-``."""
 _CHECK_SERVICE = "Check whether the service is well."
 
 
@@ -86,7 +86,8 @@ def _end_empty_rule(moment: Moment) -> Account | None:
 
 
 def _end_outage(moment: Moment) -> Account | None:
-    """After a rollback, the report of its result follows instead."""
+    """The end of an alarm about an outage during a release. After a rollback, the report of its result follows
+    instead."""
     record = moment.record
     ref = moment.canary.ref
     if record.phase is RevisionPhase.PROMOTED:
@@ -105,7 +106,10 @@ def _end_outage(moment: Moment) -> Account | None:
 
 
 def _end_by_successor(moment: Moment) -> Account | None:
-    """The detection follows an outage only until the next release begins."""
+    """The end of an alarm about an outage, once another version is promoted.
+
+    The detection follows an outage only until the next release begins.
+    """
     outage = outages.read_outage(moment.record)
     if outage is None or outage.phase is OutagePhase.RECOVERED or moment.is_current:
         return None
@@ -149,7 +153,7 @@ def _end_noted_alerts(moment: Moment) -> Account | None:
 
 
 def end_page_by_replacement(moment: Moment, page: Rollback) -> Account | None:
-    """For a page after the promotion: None while users can still get that version."""
+    """The end of a page after the promotion. None while users can still get that version."""
     return _end_by_replacement(moment, page.started_at, moment.record.add_suffix(words.name_version(page)))
 
 
@@ -184,7 +188,10 @@ def _end_by_replacement(moment: Moment, since: datetime.datetime, version: str) 
 
 
 def _end_needed_commit(moment: Moment) -> Account | None:
-    """A commit of the version that runs changes no pod template, so only a later release shows that Git has moved."""
+    """The end of the alarm that a revert needs a commit.
+
+    A commit of the version that runs changes no pod template, so only a later release shows that Git has moved.
+    """
     canary = moment.canary
     note = git_notes.find((moment.record,), git_notes.REVERT)
     successor = moment.find_successor(alarms.read_last_time(note)) if note is not None else None
@@ -202,7 +209,10 @@ def _end_needed_commit(moment: Moment) -> Account | None:
 
 
 def _while_running(news: str, is_over: Callable[[Moment], bool]) -> Callable[[Moment], Account | None]:
-    """The message about its rollback or its promotion ends the alarms of a release too."""
+    """Returns the function that describes the end of an alarm about a release: ``is_over``, or a replaced release.
+
+    The message about its rollback or its promotion ends the alarms of a release too.
+    """
 
     def describe(moment: Moment) -> Account | None:
         record = moment.record
@@ -289,7 +299,7 @@ def _describe_outlook(moment: Moment) -> str:
 
 class End(NamedTuple):
     describe: Callable[[Moment], Account | None]
-    """Returns None while the alarm lasts."""
+    """Returns the account of the end, or None while the alarm lasts."""
     patience: float = _CALM_SECONDS
 
 
@@ -320,9 +330,12 @@ _ENDS: Mapping[tuple[str, ...], End] = {
         _while_running("its gate is no longer blocked", _has_open_gates)
     ),
 }
-"""By how the keys of their alarms begin."""
+"""How each kind of alarm ends, by the prefixes of its keys."""
 
 
 def find_end(key: str) -> End | None:
-    """None for a notice that tells of an event, or whose own finder sends its end."""
+    """Finds how the alarm with this key ends.
+
+    Returns None for a notice that tells of an event, or whose own finder sends its end.
+    """
     return next((end for prefixes, end in _ENDS.items() if key.startswith(prefixes)), None)

@@ -11,9 +11,12 @@ from daemon.model.rollback import Rollback
 
 _ENDED = "-ended"
 _MAX_TIMES = 5
-"""Of one alarm about one revision, so that trouble that comes and goes fills neither the chat nor the record."""
+"""How often one alarm about one revision can be sent.
+
+Trouble that comes and goes must fill neither the chat nor the record.
+"""
 _PROMOTION_TIME = datetime.timedelta(minutes=1)
-"""If stable has no replicas so soon after a promotion, the promotion has removed them."""
+"""The time after a promotion in which a stable version without replicas is taken to have lost them by the promotion."""
 
 
 def end_key(key: str) -> str:
@@ -27,13 +30,16 @@ def list_open(delivery: DeliveryState) -> list[str]:
 
 
 def find_present_key(key: str, delivery: DeliveryState) -> str:
-    """An alarm that returns after its end needs a new key."""
+    """The key under which an alarm is sent at present. An alarm that returns after its end needs a new key."""
     keys = [key, *(f"{key}-again-{time}" for time in range(1, _MAX_TIMES))]
     return next((candidate for candidate in keys if end_key(candidate) not in delivery.finished_keys), keys[-1])
 
 
 def renew(notice: Notice, delivery: DeliveryState) -> Notice:
-    """Otherwise, the last word about trouble that has returned would be that it is over."""
+    """Gives a notice a new key if the end of its alarm has been delivered.
+
+    Without that, the last word about trouble that has returned would be that it is over.
+    """
     if end_key(notice.key) not in delivery.delivered:
         return notice
     key = find_present_key(notice.key, delivery)
@@ -48,7 +54,10 @@ def is_last_time(key: str) -> bool:
 def is_switched_off(
     canary: Canary, stable: Workload | None, revisions: Sequence[CanaryRevision], now: datetime.datetime
 ) -> bool:
-    """Between releases, people and autoscalers scale an unused application to 0. That ends no earlier alarm."""
+    """Whether stable has no replicas on purpose.
+
+    Between releases, people and autoscalers scale an unused application to 0. That ends no earlier alarm.
+    """
     if stable is None or stable.replicas or canary.is_releasing:
         return False
     record = newest(revisions)
@@ -64,7 +73,7 @@ def is_current(record: CanaryRevision, canary: Canary) -> bool:
 
 
 def is_analysed(record: CanaryRevision, canary: Canary) -> bool:
-    """Like ``is_current``, but its analysis has also begun."""
+    """Whether the record is that of the canary's release, and its analysis has begun and not ended."""
     return record.revision == canary.revision and record.phase is RevisionPhase.ANALYSING
 
 

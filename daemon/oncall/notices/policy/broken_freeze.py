@@ -13,7 +13,8 @@ from daemon.rollback.policy.messages import pullback_command
 
 _KEY = "broken-freeze-"
 _CORRECTION_SECONDS = 10.0
-"""A pipeline writes its weight first, and Pullback lowers it afterwards."""
+"""How long a breach must last before its page. A pipeline writes its weight first, and Pullback lowers it
+afterwards."""
 
 
 def describe(canary: Canary, freeze: CanaryFreeze, revisions: Sequence[CanaryRevision], breach: str) -> Account:

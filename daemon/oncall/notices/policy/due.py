@@ -16,7 +16,7 @@ from daemon.model.rollback import Rollback
 from daemon.oncall.notices.policy import revision_notices
 
 MAX_AGE = datetime.timedelta(hours=1)
-"""A new channel gets no notices about the past."""
+"""The age at which an event gets no notice any more, so that a new channel gets none about the past."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,17 +37,21 @@ class ReleaseFacts:
 
     @functools.cached_property
     def recent(self) -> list[CanaryRevision]:
-        """No notice is about any other revision."""
+        """The records of the recent revisions. No notice is about any other revision."""
         return list_recent(self.revisions)
 
 
 class DueNotice(NamedTuple):
-    """``record`` keeps its delivery. ``notice`` is None if the channel takes no such notice."""
+    """A notice that is due, and the ``record`` that keeps its delivery.
+
+    ``notice`` is None if the channel takes no such notice.
+    """
 
     record: CanaryRevision
     notice: Notice | None
     patience: float = 0.0
-    """Seconds for which its cause must last. Infinite while it waits for other canaries."""
+    """The seconds for which the cause must last before the notice is sent. Infinite while it waits for other
+    canaries."""
 
 
 def warn(
@@ -58,7 +62,7 @@ def warn(
     details: tuple[Fact, ...] = (),
     state: RollbackState = RollbackState.ACTION_REQUIRED,
 ) -> Notice | None:
-    """Pages nobody. An analysis gets one notice of each ``kind``."""
+    """Builds a notice that pages nobody. An analysis gets one notice of each ``kind``."""
     key = f"{kind}-{record.attempt}"
     summary = dataclasses.replace(summarize(facts, record, key, account), facts=details, state=state)
     return revision_notices.build_warning(key, summary, facts.style, facts.now)
@@ -81,7 +85,7 @@ def summarize(facts: ReleaseFacts, record: CanaryRevision, key: str, account: Ac
 
 
 def read_workload(canary: Canary, workloads: Mapping[str, Workload]) -> Workload | None:
-    """``workloads`` are the Deployments by name. A Rollout is its own workload."""
+    """The workload of the canary's pods. ``workloads`` are the Deployments by name. A Rollout is its own workload."""
     return canary.own_workload or workloads.get(canary.workload)
 
 

@@ -11,7 +11,8 @@ _OPTION = re.compile(r"--gates\b|--installation=[a-z0-9.-]{1,63}/[a-z0-9.-]{1,25
 
 
 def is_kept(canary: Canary, *, settings_act: bool) -> bool:
-    """``settings_act``: the detection acts on this canary without an annotation."""
+    """Whether the canary has its protection. ``settings_act`` says that the detection acts on it without an
+    annotation."""
     # Webhooks that a deployment has removed return from their copy.
     has_webhooks = bool(canary.own_webhooks) or canary.webhook_copy is not None
     return (canary.detection_acts or settings_act) and (has_webhooks or canary.object_kind != FLAGGER_CANARY)
@@ -33,5 +34,8 @@ def plan_entry(canary: Canary) -> str | None:
 
 
 def read_options(stored: str) -> str:
-    """Everybody in the namespace can change the stored text, and people paste it into a shell."""
+    """Picks the known options of ``pullback protect`` from a stored text.
+
+    Everybody in the namespace can change that text, and people paste it into a shell.
+    """
     return " ".join(_OPTION.findall(stored)[:2])

@@ -17,7 +17,10 @@ from daemon.traffic.controllers.kinds import controller_of
 
 _HOLDING_GATES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
 _LAST_STEPS = 2
-"""The alert of a good fix can drain until then. These steps leave a person two intervals of the controller."""
+"""The promotion is near once fewer than this many steps remain.
+
+The alert of a good fix can drain until then. These steps leave a person two intervals of the controller.
+"""
 
 
 def plan_page(

@@ -13,7 +13,10 @@ from daemon.oncall.notices.policy import alarms, due
 from daemon.oncall.notices.policy.due import DueNotice, ReleaseFacts
 
 _CALM_SECONDS = 20.0
-"""As in the chat. Trouble that returns sooner keeps its incident, and wakes nobody again."""
+"""How long trouble must be gone before its incident closes, as in the chat.
+
+Trouble that returns sooner keeps its incident, and wakes nobody again.
+"""
 _STAYS_OPEN = "This trouble keeps returning, so Pullback leaves this incident open until the next release."
 
 
@@ -51,7 +54,7 @@ def is_paged(facts: ReleaseFacts, record: CanaryRevision, *prefixes: str) -> boo
 
 
 def _list_open(facts: ReleaseFacts, record: CanaryRevision, prefixes: str | tuple[str, ...]) -> list[str]:
-    """A chat has no incidents."""
+    """The keys of the open incidents that have one of these prefixes. A chat has no incidents."""
     keys = alarms.list_open(facts.delivery(record)) if facts.style is ChannelStyle.INCIDENT else ()
     return [key for key in keys if key.startswith(prefixes)]
 

@@ -20,11 +20,15 @@ from daemon.oncall.notices.policy import incidents
 from daemon.oncall.notices.policy.due import DueNotice, ReleaseFacts
 
 _PAGE = "unread-"
-"""The key of a page continues with the second in which its release has lost sight."""
+"""The start of the key of a page. The second in which its release has lost sight follows."""
 _REPLACEMENT_SECONDS = 20.0
-"""Longer than the pause after one read that has timed out."""
+"""How long a weaker source must be in use before the chat hears of it: longer than the pause after one timed-out
+read."""
 _RETURN_SECONDS = 90.0
-"""After lost sight, the gateway returns first, because a pod that keeps timing out is asked only once a minute."""
+"""How long a weaker source must be in use before the chat hears of it, if sight was lost before.
+
+The gateway returns first, because a pod that keeps timing out is asked only once a minute.
+"""
 
 
 def find_messages(facts: ReleaseFacts) -> Iterator[DueNotice]:
@@ -65,7 +69,7 @@ _open_and_close = incidents.manage(_PAGE, _find_new_page, "no release waits for 
 
 
 def _find_running(canary: Canary, records: Sequence[CanaryRevision]) -> Iterator[tuple[CanaryRevision, CanaryVerdict]]:
-    """At most one."""
+    """Yields the record and the verdict of the release under analysis. There is at most one."""
     record = find_current(records, canary) if canary.is_under_analysis else None
     if record is not None and record.detection is not None and not record.is_ended:
         yield record, record.detection.verdict

@@ -66,7 +66,7 @@ REPLY_EVENTS = frozenset({
 """Events that a chat also gets as a new message, because an edited message notifies no reader."""
 
 DRILL_PREFIX = "DRILL"
-"""Every text about a drill starts with it. Only the name of the cluster comes first."""
+"""The word with which every text about a drill starts. Only the name of the cluster comes first."""
 
 _REPLY_PREFIX = "reply-"
 
@@ -74,7 +74,7 @@ _ESCALATION_CLOSED = f"{NoticeEvent.COMPLETED}-{NoticeEvent.ESCALATED}"
 _ESCALATION_KEYS = frozenset({str(NoticeEvent.ESCALATED), _ESCALATION_CLOSED})
 """Keys of the second incident, which opens when a rollback escalates."""
 _OPENING_KEYS = {str(NoticeEvent.COMPLETED): NoticeEvent.DECIDED, _ESCALATION_CLOSED: NoticeEvent.ESCALATED}
-"""By the key of the notice that closes the same incident."""
+"""The key that opens each incident, by the key of the notice that closes it."""
 
 _FINAL_EVENTS = {
     RollbackPhase.COMPLETED: NoticeEvent.COMPLETED,
@@ -82,9 +82,9 @@ _FINAL_EVENTS = {
     RollbackPhase.DRY_RUN: NoticeEvent.DRY_RUN,
 }
 _MAX_AGE_NEW_CHANNEL = datetime.timedelta(hours=1)
-"""A channel without a notice about a rollback gets none if the rollback ended before this time."""
+"""A channel without a notice about a rollback gets none if the rollback ended longer ago than this."""
 _MAX_AGE = datetime.timedelta(hours=24)
-"""A channel gets no new notices about a rollback that ended before this time."""
+"""A channel gets no new notices about a rollback that ended longer ago than this."""
 
 
 def dedup_key(record: Rollback) -> str:
@@ -102,11 +102,12 @@ def list_incidents(record: Rollback, state: DeliveryState) -> list[str]:
 
 
 def list_entries(record: Rollback) -> tuple[NoticeEntry, ...]:
-    """The events so far, in order of time."""
+    """The events of the rollback so far, in order of time."""
     decided_at = record.timeline.decided_at or record.started_at
     revision = versions.describe_revision(record.version, record.revision)
     subject = f"{revision} after its promotion" if is_page_after_promotion(record) else f"rollback of {revision}"
     entries = [NoticeEntry(NoticeEvent.DECIDED, decided_at, f"{subject}: {describe_reason(record)}")]
+
     entries += _condition_entries(record)
     if record.drift_corrections:
         since = record.timeline.zeroed_at or decided_at
@@ -122,24 +123,28 @@ def list_entries(record: Rollback) -> tuple[NoticeEntry, ...]:
         event = NoticeEvent.CLEANED_UP if is_done else NoticeEvent.CLEANUP_FAILED
         entries.append(NoticeEntry(event, record.cleanup.at, record.cleanup.detail))
     entries += _follow_up_entries(record)
+
     order = list(NoticeEvent)
     return tuple(sorted(entries, key=lambda entry: (entry.at, order.index(entry.event))))
 
 
 def describe_reason(record: Rollback) -> str:
-    """A finding in the bake is stored with the reason of an alert, although none fires."""
+    """The reason of a rollback, as notices show it.
+
+    A finding in the bake is stored with the reason of an alert, although none fires, so that part is left out.
+    """
     is_finding = is_page_after_promotion(record) and record.trigger is Trigger.DETECTION
     return without_reason(record.reason) if is_finding else record.reason
 
 
 def describe_drift(record: Rollback) -> str:
-    """How often another client has raised the weight."""
+    """Says how often another client has raised the weight."""
     times = f"{record.drift_corrections} time{'s' if record.drift_corrections > 1 else ''}"
     return f"the weight was raised {times} and set back to 0"
 
 
 def _condition_entries(record: Rollback) -> Iterable[NoticeEntry]:
-    """Conditions have only whole seconds, so the exact times come from the timeline."""
+    """The events that the conditions show. These have only whole seconds, so the exact times come from the timeline."""
     timeline = record.timeline
     events = {
         ConditionType.ZEROED: (NoticeEvent.ZEROED, timeline.zeroed_at),
@@ -154,7 +159,7 @@ def _condition_entries(record: Rollback) -> Iterable[NoticeEntry]:
 
 
 def _follow_up_entries(record: Rollback) -> Iterable[NoticeEntry]:
-    """A failure is reported immediately. Success is reported once, when all follow-ups have ended.
+    """The events of the follow-ups. A failure is reported immediately, and success once, when all have ended.
 
     Suspended GitOps objects do not delay this, because they stay suspended as long as the rollback is active.
     """
@@ -187,13 +192,13 @@ class Channel:
     name: str
     style: ChannelStyle
     closes_incidents: bool
-    """A completed rollback closes its incidents."""
+    """Whether a completed rollback closes its incidents."""
     drills: bool
-    """Chats get notices about drills. Incident services never get them."""
+    """Whether chats get notices about drills. Incident services never get them."""
     manual_incidents: bool
-    """A rollback that a person starts opens an incident too."""
+    """Whether a rollback that a person starts opens an incident too."""
     is_selected: bool
-    """If its selector excludes the rollback, a channel only closes the incidents that it has opened."""
+    """Whether the channel's selector includes the rollback. If not, it only closes the incidents that it has opened."""
 
 
 def plan_notices(
@@ -203,6 +208,7 @@ def plan_notices(
     planned = _plan_missing(record, channel, now)
     if not planned:
         return ()
+
     summary = build_summary()
     escalation = dataclasses.replace(summary, dedup_key=f"{summary.dedup_key}/{NoticeEvent.ESCALATED}")
     prefix = f"{DRILL_PREFIX}: " if record.is_drill else ""
@@ -221,7 +227,7 @@ def plan_notices(
 
 
 def _is_page(notice: _PlannedNotice, planned: Iterable[_PlannedNotice], record: Rollback, channel: Channel) -> bool:
-    """A chat mentions people once for each incident of ``_plan_incidents``."""
+    """Whether the notice is a page. A chat mentions people once for each incident of ``_plan_incidents``."""
     if record.is_rehearsal:
         return False
     if notice.action is NoticeAction.POST:
@@ -238,7 +244,7 @@ def _opens_first_incident(record: Rollback, channel: Channel) -> bool:
 
 
 def _choose_text(planned: _PlannedNotice, summary: NoticeSummary) -> str:
-    """The reply about an escalation calls a person, who then needs the whole account."""
+    """The text of a notice. The reply about an escalation calls a person, so it has the whole account."""
     needs_account = _is_call(planned) and summary.state is RollbackState.ACTION_REQUIRED
     return summary.description if needs_account else planned.entry.text
 
@@ -257,6 +263,7 @@ def _plan_missing(record: Rollback, channel: Channel, now: datetime.datetime) ->
     state = record.notice(channel.name) or DeliveryState(channel.name, dedup_key(record))
     if not state.pending and _is_too_old(record, now, is_known=bool(state.finished_keys)):
         return []
+
     entries = list_entries(record)
     if is_chat:
         planned = _plan_chat(entries, state) + _plan_end_of_call(record, entries, state)
@@ -264,6 +271,7 @@ def _plan_missing(record: Rollback, channel: Channel, now: datetime.datetime) ->
         planned = _plan_incidents(record, entries, state, channel)
     else:
         planned = [_PlannedNotice(NoticeAction.EVENT, str(entry.event), entry) for entry in entries]
+
     if not channel.is_selected:
         opened = {*state.delivered, *state.in_flight}
         planned = [one for one in planned if one.action is NoticeAction.CLOSE and _OPENING_KEYS[one.key] in opened]
@@ -271,7 +279,7 @@ def _plan_missing(record: Rollback, channel: Channel, now: datetime.datetime) ->
 
 
 def _plan_chat(entries: tuple[NoticeEntry, ...], state: DeliveryState) -> list[_PlannedNotice]:
-    """One message that is edited and shows all events, and a reply for each event that needs attention.
+    """Plans one message that is edited and shows all events, and a reply for each event that needs attention.
 
     The key of the message is its newest undelivered event.
     """
@@ -291,7 +299,10 @@ def _plan_chat(entries: tuple[NoticeEntry, ...], state: DeliveryState) -> list[_
 
 
 def _plan_end_of_call(record: Rollback, entries: tuple[NoticeEntry, ...], state: DeliveryState) -> list[_PlannedNotice]:
-    """A reply has called a person. The edit of the message alone would not tell them that it is over."""
+    """Plans the reply that says that a rollback needs no help any more.
+
+    An earlier reply has called a person. The edit of the message alone would not tell them that it is over.
+    """
     call = f"{_REPLY_PREFIX}{NoticeEvent.ESCALATED}"
     if call not in state.delivered or find_state(record) is RollbackState.ACTION_REQUIRED:
         return []
@@ -307,19 +318,21 @@ def _plan_end_of_call(record: Rollback, entries: tuple[NoticeEntry, ...], state:
 def _plan_incidents(
     record: Rollback, entries: tuple[NoticeEntry, ...], state: DeliveryState, channel: Channel
 ) -> list[_PlannedNotice]:
-    """One incident for the rollback, and a second one if it escalates.
+    """Plans one incident for the rollback, and a second one if it escalates.
 
     Incident services do not notify again for an incident that is acknowledged. If the first incident is not open when
     the rollback escalates, only the second one opens.
     """
     if record.dry_run:
         return []
+
     by_event = {entry.event: entry for entry in entries}
     decided = by_event[NoticeEvent.DECIDED]
     escalated = by_event.get(NoticeEvent.ESCALATED)
     completed = by_event.get(NoticeEvent.COMPLETED)
     opens_first = _opens_first_incident(record, channel)
     skips_first = escalated is not None and NoticeEvent.DECIDED not in state.finished_keys
+
     planned: list[_PlannedNotice] = []
     if opens_first and not skips_first:
         planned.append(_PlannedNotice(NoticeAction.OPEN, str(NoticeEvent.DECIDED), decided))
@@ -350,7 +363,7 @@ def mark_planned(state: DeliveryState, notices: tuple[Notice, ...], now: datetim
 
 
 def mark_started(state: DeliveryState, notice: Notice) -> DeliveryState:
-    """The state immediately before a notice is sent."""
+    """The delivery state immediately before a notice is sent."""
     keys = dict.fromkeys((*state.in_flight, notice.key))
     return dataclasses.replace(state, in_flight=tuple(keys), attempts=state.attempts + 1)
 
@@ -393,7 +406,7 @@ def mark_delivered(state: DeliveryState, notice: Notice, reference: str, now: da
 
 
 def undelivered_states(record: Rollback, now: datetime.datetime) -> tuple[DeliveryState, ...]:
-    """Channels with notices that are due, or that were rejected within the last day.
+    """The states of the channels with notices that are due, or that were rejected within the last day.
 
     Rejected notices cannot be delivered any more, so they do not count for longer.
     """

@@ -39,17 +39,29 @@ from daemon.oncall.notices.policy import (
 from daemon.oncall.notices.policy.due import DueNotice, ReleaseFacts
 
 _EMPTY_ROUTE_SECONDS = 30.0
-"""A deployment can write its routes some seconds before its pods are ready."""
+"""How long a rule must lead to no ready pod before its warning.
+
+A deployment can write its routes some seconds before its pods are ready.
+"""
 _OUTAGE_SECONDS = 2.0
-"""The objects of one deployment arrive by separate watches."""
+"""The short wait before the page about an outage opens or closes.
+
+The objects of one deployment arrive by separate watches.
+"""
 _WAKING_SECONDS = 120.0
-"""For the first pod of a service that was scaled to 0."""
+"""How long the page about an empty route waits for the first pod of a service that was scaled to 0."""
 _BROKEN_STABLE_SECONDS = 20.0
-"""After a shared outage, the pods of stable can reconnect later than those of the canary."""
+"""How long only stable must fail before its page.
+
+After a shared outage, the pods of stable can reconnect later than those of the canary.
+"""
 _ALERT_HOLD_SECONDS = 2.0
-"""Until a Rollout has stopped, or a fix has lost the pause of an alert about the previous version."""
+"""The wait before the notice about the hold of an alert.
+
+In this time, a Rollout stops, or a fix loses the pause of an alert about the previous version.
+"""
 _CUT_SECONDS = 20.0
-"""From a strike until the record has the weight 0."""
+"""The wait before the page about a silent canary: the time from a strike until the record has the weight 0."""
 _MAX_OUTAGE_AGE = datetime.timedelta(days=1)
 _NOTES = {git_notes.REVERT: releases.describe_needed_commit, ENFORCED_STAGE: releases.describe_skipped_stage}
 
@@ -74,7 +86,7 @@ def _find_firing_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def _find_further_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """The page after a promotion names one alert. Each rule that fires after it gets a notice of its own."""
+    """Finds a notice for each rule that fires after the page about a promotion, because that page names one alert."""
     pages = sorted(filter(is_page_after_promotion, facts.rollbacks), key=lambda one: one.started_at)
     for record in (one for one in facts.recent if any(page.revision == one.revision for page in pages)):
         alerts = _key_further_alerts(facts, record, pages[-1]) if record.revision == pages[-1].revision else {}
@@ -85,7 +97,8 @@ def _find_further_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def _find_late_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """They have begun after a repair or a strike, and page only if they outlast the window of their rule."""
+    """Finds the alerts that have begun after a repair or a strike. They page only if they outlast their rule's
+    window."""
     record = newest(facts.recent)
     if record is None or after_rollback.is_stable_paged(facts):
         return
@@ -111,7 +124,10 @@ def _key_further_alerts(facts: ReleaseFacts, record: CanaryRevision, page: Rollb
 
 
 def _find_missed_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """The channel's first candidate that has a record sends the notice for all."""
+    """Finds the notices about firing alerts that have rolled no canary back.
+
+    Of the candidates of an alert, the channel's first one that has a record sends the notice for all.
+    """
     canary = facts.canary
     for record in facts.recent:
         current = () if _is_rolled_back(facts) else missed_alerts.find_open(record, canary)  # it has its own notices
@@ -137,17 +153,19 @@ def _has_unrecorded_rollback(facts: ReleaseFacts, record: CanaryRevision, alerts
 
 
 def _find_alert_holds(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """All alerts of one rule share a notice."""
+    """Finds the notices about alerts that hold the release. All alerts of one rule share a notice."""
     canary = facts.canary
     if not (canary.alert_pauses and canary.is_under_analysis):
         return
     if _is_rolled_back(facts):
         return  # the rollback has its own notices
+
     alerts_by_name: dict[str, list[AlertPause]] = {}
     for alert in canary.active_alert_pauses:
         # An alert from before this revision undoes no weight of a pipeline.
         if alert.revision == canary.revision or not canary.is_by_pipeline:
             alerts_by_name.setdefault(alert.alertname, []).append(alert)
+
     for record in facts.recent:
         if not alarms.is_current(record, canary):
             continue
@@ -209,7 +227,10 @@ def find_lost_protection(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def find_unreached_webhooks(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """After a downtime of Pullback, Flagger needs one interval to call again."""
+    """Finds the notice that Flagger does not reach Pullback.
+
+    The notice waits, because Flagger needs one interval to call again after a downtime of Pullback.
+    """
     canary = facts.canary
     record = newest(facts.recent)
     if record is None or not (canary.webhook_types and canary.is_under_analysis):
@@ -229,7 +250,10 @@ def find_needed_commits(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def find_held_promotions(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """Invariant 18. The person who has checked the version closes the incident."""
+    """Pages for a version that was promoted although it was held (invariant 18).
+
+    The person who has checked the version closes the incident.
+    """
     for record in facts.recent:
         entry = git_notes.find((record,), PROMOTED_WHILE_HELD)
         if entry is not None and end_notices.is_open(facts, record, entry):
@@ -249,7 +273,10 @@ def _find_broken_stable(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def _find_lasting_outages(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """Invariant 22. One outage has one incident, also if Pullback learns later whom it harms."""
+    """Pages for an outage that lasts during a release (invariant 22).
+
+    One outage has one incident, also if Pullback learns later whom it harms.
+    """
     for record in facts.recent:
         outage = _read_current_outage(facts, record)
         has_incident = incidents.is_paged(facts, record, "lasting-", "stable-fails-")
@@ -258,7 +285,8 @@ def _find_lasting_outages(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def _find_silent_canaries(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """Only a person ends this strike, so it pages also at 0% (invariant 19)."""
+    """Pages for a canary that no request reaches. Only a person ends this strike, so it pages also at 0% (invariant
+    19)."""
     is_pager = facts.style is ChannelStyle.INCIDENT
     kind = "silence" if is_pager else "silence-lasts"  # the chat has had the strike under the first key
     for record in facts.recent:
@@ -270,14 +298,14 @@ def _find_silent_canaries(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def _read_current_outage(facts: ReleaseFacts, record: CanaryRevision) -> Outage | None:
-    """Harm that has outlasted the last rollback has its incident already."""
+    """The outage of the current release. None also if harm has outlasted the last rollback: that has its incident."""
     outage = outages.read_outage(record) if alarms.is_current(record, facts.canary) else None
     is_paged = outage and rollback_bake.has_lasting_harm(facts.revisions, facts.canary.revision, facts.now)
     return None if is_paged else outage
 
 
 def _outage_lasts(facts: ReleaseFacts, record: CanaryRevision) -> bool:
-    """A promotion ends it only when the pods that have failed are gone."""
+    """Whether the outage of this release lasts. A promotion ends it only when the pods that have failed are gone."""
     if record.promoted_at is not None and record.revision == facts.canary.revision:
         stable = due.read_stable(facts.canary, facts.destinations(facts.canary).workloads)
         return count_earlier_pods(facts.canary, stable) > 0
@@ -285,7 +313,10 @@ def _outage_lasts(facts: ReleaseFacts, record: CanaryRevision) -> bool:
 
 
 def _find_broken_neighbors(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """If one outage holds several releases, the first of them sends the page for all."""
+    """Pages for another service that fails during the release.
+
+    If one outage holds several releases, the first of them sends the page for all.
+    """
     ref = facts.canary.ref
     for record in facts.recent:
         neighbor = neighbor_page.find_paged(record, facts.canary)
@@ -298,7 +329,10 @@ def _find_broken_neighbors(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def find_empty_routes(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """Invariant 9. An active rollback has its own notices about the canary's rules."""
+    """Finds the notices about routes that lead to no ready pod (invariant 9).
+
+    An active rollback has its own notices about the canary's rules.
+    """
     canary = facts.canary
     record = newest(facts.recent)
     if record is None or canary.is_drill or facts.style is ChannelStyle.INCIDENT:
@@ -389,7 +423,7 @@ _PAGES: dict[str, Finder] = {
 
 
 def select_finders(style: ChannelStyle) -> Mapping[str, Finder]:
-    """By their name."""
+    """The finders of notices for a channel of this style, by their name."""
     if style is ChannelStyle.INCIDENT:
         return _PAGES | {"outages": find_outage_incidents}
     return _PAGES | {

@@ -51,11 +51,17 @@ _APPROVAL_REASONS = frozenset({
 })  # fmt: skip
 
 _MAX_PROMOTION_AGE = datetime.timedelta(hours=1)
-"""A new channel gets no notices about earlier promotions."""
+"""The age at which a promotion gets no notice any more, so that a new channel gets none about earlier ones."""
 _FAILED_CHECK_DELAY = datetime.timedelta(seconds=30)
-"""A check before the first request, such as a migration, that still fails after this time needs a person."""
+"""The wait before the notice about a failed check before the first request, such as a migration.
+
+A check that still fails after this time needs a person.
+"""
 _UNDECIDED_SECONDS = 900.0
-"""A check that cannot run, or a suspicion that lasts, usually needs a person."""
+"""The longest wait before the notice about an undecided check.
+
+A check that cannot run, or a suspicion that lasts, usually needs a person.
+"""
 _MAX_STAGES = 12
 
 
@@ -88,9 +94,10 @@ def gate_notice_key(record: CanaryRevision, gate: GateRecord) -> str:
 def gate_notice_time(
     gate: GateRecord, delay: float, *, requests_approvals: bool = False, has_failed_first_check: bool
 ) -> datetime.datetime:
-    """When the gate has been closed for ``delay`` seconds. ``requests_approvals``: now, if it waits for an approval.
+    """The time at which the notice about a closed gate is due: usually when it has been closed for ``delay`` seconds.
 
-    ``has_failed_first_check``: a later gate waits for that check if Flagger has skipped an earlier one.
+    With ``requests_approvals``, it is due at once if the gate waits for an approval. ``has_failed_first_check`` matters
+    because a later gate waits for that check if Flagger has skipped an earlier gate.
     """
     if gate.reason == Reason.CHECK_UNDECIDED:
         delay = min(delay, _UNDECIDED_SECONDS)
@@ -118,7 +125,7 @@ def build_gate_notice(
     severity: Severity,
     now: datetime.datetime,
 ) -> Notice | None:
-    """``None`` for an incident service."""
+    """Builds the notice about a closed gate, or the request for an approval. Returns None for an incident service."""
     closed_since = read_closing_time(gate)
     key = gate_notice_key(record, gate)
     is_request = waits_for_approval(gate)
@@ -126,6 +133,7 @@ def build_gate_notice(
         account = releases.describe_approval_request(record, gate)
     else:
         account = releases.describe_closed_gate(record, gate, (now - closed_since).total_seconds())
+
     facts = (
         Fact("Gate", gate.hook),
         Fact("Closed since", f"{closed_since:%Y-%m-%d %H:%M:%SZ}"),
@@ -158,12 +166,16 @@ def build_difference_notice(
     severity: Severity,
     limit: Callable[[Canary], TrafficLimit],
 ) -> Notice | None:
-    """``None`` if the revision under analysis has no strike and no lasting difference, and for an incident service."""
+    """Builds the notice about a strike or a lasting difference of the revision under analysis.
+
+    Returns None if the revision has neither, and for an incident service.
+    """
     check = record.detection
     if check is None or not (check.verdict.is_struck or (check.verdict.is_lasting and not canary.is_hold_ended)):
         return None
     if not alarms.is_current(record, canary) or not canary.is_under_analysis:
         return None
+
     kind, account = _describe_difference(check.verdict, record, canary, limit(canary))
     key = f"{kind}-{record.attempt}"
     intended = ", ".join(canary.intended_changes)
@@ -187,7 +199,7 @@ def build_difference_notice(
 def _describe_difference(
     verdict: CanaryVerdict, record: CanaryRevision, canary: Canary, limit: TrafficLimit
 ) -> tuple[str, Account]:
-    """Also returns the kind of the notice."""
+    """The kind and the account of the notice about a difference."""
     outage = verdict.memory.outage
     if outage is not None and (account := outages.describe_restricted(outage, canary)):
         return f"outage-{outage.phase}-{len(verdict.memory.recoveries)}", account
@@ -208,7 +220,10 @@ def _describe_difference(
 def build_missed_alert_notice(
     record: CanaryRevision, canary: Canary, missed: MissedAlert, style: ChannelStyle, severity: Severity
 ) -> Notice | None:
-    """``None`` for an incident service, unless the alert needs a page."""
+    """Builds the notice about an alert that has rolled no canary back.
+
+    Returns None for an incident service, unless the alert needs a page.
+    """
     key = missed_alerts.notice_key(record, missed)
     candidates = ", ".join(map(str, missed.candidates))
     facts = (Fact("Alert", missed.alertname), Fact("Reason", missed.reason), Fact("Candidates", candidates))
@@ -261,7 +276,7 @@ def has_passed_gates(record: CanaryRevision, canary: Canary) -> bool:
 def build_finish_notice(
     record: CanaryRevision, canary: Canary, style: ChannelStyle, severity: Severity, now: datetime.datetime
 ) -> Notice | None:
-    """``None`` for an incident service."""
+    """Builds the notice that a canary of the stage driver has 100%. Returns None for an incident service."""
     since = record.weights[-1].since
     version = _name_version(record)
     has_passed = has_passed_gates(record, canary)
@@ -294,10 +309,11 @@ def build_promotion_notice(
     severity: Severity,
     rollbacks: Iterable[Rollback],
 ) -> Notice | None:
-    """``None`` for an incident service."""
+    """Builds the notice that a revision is the stable version. Returns None for an incident service."""
     promoted_at = record.promoted_at
     if promoted_at is None:
         return None
+
     records = tuple(records)
     previous = _find_previous(record, promoted_at, records)
     is_revert = previous is not None and previous.phase is RevisionPhase.REVERTED
@@ -305,6 +321,7 @@ def build_promotion_notice(
         # The revert has ended before this release, which replaces the version that the revert has restored.
         is_revert = False
         previous = None
+
     new = _name_version(record)
     old = _name_version(previous) if previous is not None else ""
     is_way_back = is_revert or record.milestones.is_undo
@@ -321,12 +338,14 @@ def build_promotion_notice(
         can_revert=can_revert,
         command=revert_command(canary, target),
     )
+
     if is_way_back:
         account = config_maps.add_left(account, canary)
     elif reason := sight.explain_unjudged(canary, record):
         account = sight.add_unjudged(account, reason)
     if any(_is_open_page(rollback, record, canary) for rollback in rollbacks):
         account = releases.add_open_page(account)
+
     summary = summarize(
         record,
         canary,
@@ -354,11 +373,13 @@ def summarize_stages(record: CanaryRevision, now: datetime.datetime | None = Non
     """
     if not record.weights:
         return ()
+
     weights = list(record.weights)
     while len(weights) > 1 and is_same_weight(weights[-1].weight, 0):
         weights.pop()
     end = record.weights[len(weights)].since if len(weights) < len(record.weights) else record.promoted_at or now
     ends = [*(one.since for one in weights[1:]), end or weights[-1].since]
+
     checks = sorted((one for one in record.timeline if one.kind is EntryKind.CHECK), key=lambda one: one.at)
     times = [one.at for one in checks]
     summaries = []
@@ -379,7 +400,8 @@ def _last_results(entries: Iterable[TimelineEntry]) -> Iterator[str]:
 
 
 def _name_version(record: CanaryRevision) -> str:
-    """The name that a page and the status use. Records of early releases have none."""
+    """The name of the version, as a page and the status have it. A record of an early release has none, but has
+    tags."""
     return words.name_version(record) if record.version else image_versions(record)
 
 
@@ -390,7 +412,11 @@ def image_versions(record: CanaryRevision) -> str:
 
 
 def _follows_at_once(record: CanaryRevision, previous: CanaryRevision, canary: Canary) -> bool:
-    """Without a controller, stable has another template than the record of the canary that it has taken over."""
+    """Whether ``record`` is the release that directly follows the reverted one, ``previous``.
+
+    Without a controller, stable has another template than the record of the canary that it has taken over, so only an
+    undo counts.
+    """
     return record.stable_template in {"", previous.revision} if canary.has_controller else record.milestones.is_undo
 
 
@@ -434,7 +460,7 @@ def summarize(
     views: tuple[str, ...] = ("status",),
     buttons: tuple[Button, ...] = (),
 ) -> NoticeSummary:
-    """``views`` name the commands of Pullback that show more."""
+    """Builds the summary of a notice about a revision. ``views`` name the commands of Pullback that show more."""
     commands = (*account.commands, *(pullback_command(view, canary.ref) for view in views))
     return NoticeSummary(
         dedup_key=dedup_key(record, key),
@@ -460,7 +486,7 @@ def summarize(
 
 
 def build_page(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice:
-    """For every kind of channel."""
+    """Builds a page. Every kind of channel gets one, also an incident service."""
     notice = build_warning(key, summary, style, at) or Notice(
         key, action=NoticeAction.OPEN, summary=summary, at=at, text=summary.description
     )
@@ -470,7 +496,7 @@ def build_page(key: str, summary: NoticeSummary, style: ChannelStyle, at: dateti
 def build_closing(
     record: CanaryRevision, canary: Canary, key: str, severity: Severity, reason: str, at: datetime.datetime
 ) -> Notice:
-    """Closes the incident that the page with this ``key`` has opened."""
+    """Builds the notice that closes the incident that the page with this ``key`` has opened."""
     summary = summarize(
         record,
         canary,
@@ -483,7 +509,10 @@ def build_closing(
 
 
 def build_warning(key: str, summary: NoticeSummary, style: ChannelStyle, at: datetime.datetime) -> Notice | None:
-    """``None`` for an incident service. The text has the whole account, because a Kubernetes Event shows only that."""
+    """Builds a notice that pages nobody. Returns None for an incident service.
+
+    The text has the whole account, because a Kubernetes Event shows only that.
+    """
     notice = build_notice(key, summary, style, at)
     return notice and dataclasses.replace(notice, text=f"{summary.title}. {summary.description}")
 
@@ -498,7 +527,7 @@ def build_notice(key: str, summary: NoticeSummary, style: ChannelStyle, at: date
 # -- the last update of an approval request, which has no buttons
 
 _MAX_AGE = datetime.timedelta(hours=24)
-"""Older messages do not change."""
+"""The age after which the message of an approval request does not change any more."""
 
 
 def find_ended_request(record: CanaryRevision, state: DeliveryState, now: datetime.datetime) -> GateRecord | None:

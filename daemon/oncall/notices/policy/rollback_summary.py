@@ -30,7 +30,8 @@ _RUNBOOK_ANNOTATIONS = ("runbook_url", "runbook")
 _DASHBOARD_ANNOTATIONS = ("dashboard_url", "dashboard")
 _MAX_URL_LENGTH = 2000
 _MAX_PATCH_COMMANDS = 6
-"""With these, the other commands still fit into one chat message."""
+"""The most commands that set routes to 0 in a summary. With this many, the other commands still fit into one
+message."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -38,9 +39,9 @@ class SummaryOptions:
     """Settings for all summaries."""
 
     severity: Severity = Severity.P1
-    """Of a rollback whose record has no severity."""
+    """The severity of a rollback whose record has none."""
     dashboard: str = ""
-    """URL with ``$namespace``, ``$canary`` and ``$revision``. It is used if the alert has no dashboard annotation."""
+    """The URL of a dashboard, with ``$namespace``, ``$canary`` and ``$revision``, for alerts that name no dashboard."""
 
 
 def build_summary(
@@ -51,7 +52,10 @@ def build_summary(
     options: SummaryOptions,
     facts: rollbacks.CanaryFacts,
 ) -> NoticeSummary:
-    """``zero_commands`` set the routes to 0 without Pullback. ``revert_command`` restores the last good version."""
+    """Builds the summary of a rollback.
+
+    ``zero_commands`` set the routes to 0 without Pullback. ``revert_command`` restores the last good version.
+    """
     facts = facts._replace(can_revert=bool(revert_command))
     state = find_state(record)
     account = rollbacks.describe(record, canary, facts)
@@ -90,7 +94,7 @@ def _mark_rehearsal(record: Rollback) -> str:
 
 
 def _read_alert(record: Rollback) -> AlertRecord:
-    """Without an alert, all its texts are empty."""
+    """The alert of a rollback. If it has none, returns an alert whose texts are all empty."""
     return record.alert or AlertRecord("", record.started_at, labels={}, annotations={})
 
 
@@ -107,17 +111,20 @@ def _list_facts(record: Rollback, canary: Canary | None) -> Iterator[tuple[str, 
     yield "Alert", alert.labels.get("alertname", "")
     yield "Value", _first_value(alert.annotations, _VALUE_ANNOTATIONS)
     yield "Threshold", _first_value(alert.annotations, _THRESHOLD_ANNOTATIONS)
+
     recorded = canary.configuration.find_at(record.revision, record.started_at) if canary is not None else None
     yield "Release", versions.describe_revision(add_suffix(record.version, recorded), record.revision)
     yield "Reason", notice_plan.describe_reason(record)
     yield "Progress", record.message
     yield "Requested by", record.requested_by
     yield "Traffic before", ", ".join(f"{one.before:g}% on {one.route} {one.path}" for one in record.weights[:5])
+
     if record.alert is not None:
         yield "Firing → received", _describe_duration(alert.starts_at, record.started_at)
     yield "Received → 0%", _describe_duration(record.started_at, timeline.zeroed_at)
     yield "Received → proved", _describe_duration(record.started_at, timeline.proved_at)
     yield "Received → completed", _describe_duration(record.started_at, timeline.completed_at)
+
     yield "Proof", "; ".join(record.proof)
     if record.drift_corrections:
         yield "Drift", notice_plan.describe_drift(record)
@@ -200,7 +207,8 @@ def _list_buttons(record: Rollback, *, can_revert: bool) -> Iterator[Button]:
 
 
 def limit_zero_commands(commands: Sequence[str], canary: CanaryRef) -> tuple[str, ...]:
-    """The first commands, and one that prints all of them: a channel omits commands that are too long."""
+    """Keeps the first commands, and adds one that prints all of them, because a channel omits those that are too
+    long."""
     return (*commands[:_MAX_PATCH_COMMANDS], pullback_command("plan", canary)) if commands else ()
 
 

@@ -16,7 +16,10 @@ _DEFAULT_DEADLINE_SECONDS = 600.0
 
 
 def find_standstills(facts: due.ReleaseFacts) -> Iterator[due.DueNotice]:
-    """A release that has not begun has no record, so that of the last release keeps the delivery."""
+    """Finds the notice about a controller that takes no step, or that rejects its object.
+
+    A release that has not begun has no record, so the record of the last release keeps the delivery.
+    """
     canary = facts.canary
     record = newest(facts.recent)
     if record is None:
@@ -24,12 +27,14 @@ def find_standstills(facts: due.ReleaseFacts) -> Iterator[due.DueNotice]:
     if account := standstills.describe_invalid_spec(canary):
         yield due.DueNotice(record, due.warn(facts, record, "invalid-spec", account), _FAULT_SECONDS)
         return
+
     workloads = facts.destinations(canary).workloads
     standstill = find_standstill(canary, workloads, records=facts.revisions, rollbacks=facts.rollbacks, now=facts.now)
     if standstill is None or standstill.obstacle is Obstacle.TEAM_GATE:
         return  # a manual approval is no fault, and Flagger announces it itself
     if standstill.obstacle is Obstacle.UNKNOWN and canary.is_under_analysis and facts.limit(canary).obstacles:
         return
+
     patience = _FAULT_SECONDS
     if standstill.obstacle is Obstacle.STABLE_NOT_READY:
         # After a restart or a change of their number, stable pods can be starting slowly.
@@ -39,7 +44,10 @@ def find_standstills(facts: due.ReleaseFacts) -> Iterator[due.DueNotice]:
 
 
 def is_due(record: CanaryRevision, canary: Canary, rollbacks: Sequence[Rollback]) -> bool:
-    """A fault has two minutes to pass, and a slow start has time until the controller's deadline."""
+    """Whether the notice about a stuck release is due.
+
+    A fault has two minutes to pass, and a slow start has time until the controller's deadline.
+    """
     start = record.pod_start
     has_lasting_fault = start is not None and start.is_fault and start.is_lasting
     is_overdue = canary.is_past_deadline and record.revision == canary.revision
@@ -47,14 +55,18 @@ def is_due(record: CanaryRevision, canary: Canary, rollbacks: Sequence[Rollback]
 
 
 def describe(record: CanaryRevision, canary: Canary, workloads: Mapping[str, Workload]) -> Account | None:
-    """None if a deployment has replaced the revision. ``workloads`` are the Deployments of its namespace."""
+    """The account of a stuck release. None if a deployment has replaced the revision.
+
+    ``workloads`` are the Deployments of its namespace.
+    """
     workload = due.read_workload(canary, workloads)
     pods = find_new_pods(canary, workload, workloads.get(canary.stable_workload), (record,))
     return pod_starts.describe_stuck(pods, record, canary)
 
 
 def describe_end(record: CanaryRevision, canary: Canary, rollbacks: Sequence[Rollback]) -> Account | None:
-    """None while the release is stuck, and after a failure, which has its own notices."""
+    """The account of the end of a stuck release. None while it is stuck, and after a failure, which has its own
+    notices."""
     if _has_failed(record, canary, rollbacks):
         return None
     if record.phase is RevisionPhase.PROMOTED:

@@ -11,7 +11,10 @@ from daemon.oncall.notices.policy.revision_notices import has_passed_gates
 
 
 def lacks_approval(record: CanaryRevision, canary: Canary, profile: GateProfile | None) -> bool:
-    """An undo needs none, because its version has served before (invariant 15)."""
+    """Whether a version has become stable without the approvals that its profile demands.
+
+    An undo needs none, because its version has served before (invariant 15).
+    """
     if canary.has_controller or record.milestones.is_undo or profile is None or not profile.enforce:
         return False
     approval = canary.approval

@@ -22,9 +22,12 @@ from daemon.rollback.policy import evaluation, messages
 UNRECORDED = "unrecorded"
 
 _ESCALATION_SECONDS = 3.0
-"""Time for further attempts to store an escalation. The canary can still have traffic."""
+"""The time for further attempts to store an escalation before its notice. It is short: the canary can have traffic."""
 _PATIENCE_SECONDS = 15.0
-"""The same for a rollback that works. A short fault of the API server must not cause a second incident."""
+"""The time for further attempts to store a rollback that works, before its notice.
+
+A short fault of the API server must not cause a second incident.
+"""
 _ACTIONS = {
     ChannelStyle.CHAT: NoticeAction.POST,
     ChannelStyle.INCIDENT: NoticeAction.OPEN,
@@ -46,14 +49,16 @@ def find_due_key(request: RollbackRequest, record: Rollback | None, seconds: flo
 def build_notice(
     snapshot: CanarySnapshot, key: str, problem: str, style: ChannelStyle, severity: Severity
 ) -> Notice | None:
-    """``problem`` is the error of the record's last write. ``None`` if the rollback has ended.
+    """Builds the page about a rollback that is not recorded. Returns None if the rollback has ended.
 
-    All replicas compute the same ``dedup_key``, so an incident service opens one incident.
+    ``problem`` is the error of the record's last write. All replicas compute the same ``dedup_key``, so an incident
+    service opens one incident.
     """
     request = snapshot.request
     canary = snapshot.canary
     if request is None or canary is None:
         return None
+
     decision = evaluation.evaluate_active(snapshot)
     revision = versions.describe_revision(snapshot.version, request.revision)
     account = unrecorded.describe(snapshot, canary, request=request, decision=decision, problem=problem)
@@ -93,7 +98,7 @@ def is_replaced(request: RollbackRequest, record: Rollback | None, channel: str,
 
 
 def build_end(notice: Notice, now: datetime.datetime, *, is_recorded: bool) -> Notice:
-    """Closes the incident of ``notice``, or replaces its message."""
+    """Builds the notice that closes the incident of ``notice``, or replaces its message."""
     earlier = notice.summary
     ref = CanaryRef(earlier.namespace, earlier.canary)
     if is_recorded:
@@ -101,6 +106,7 @@ def build_end(notice: Notice, now: datetime.datetime, *, is_recorded: bool) -> N
     else:
         why = "Pullback no longer tries to store the record."
         account = ends.describe_unknown(ref, "its rollback has ended without a record", why, "Check what users get.")
+
     summary = dataclasses.replace(
         earlier,
         state=RollbackState.COMPLETED,

@@ -13,7 +13,10 @@ from daemon.oncall.accounts.words import sentence
 
 
 class HealthState(enum.StrEnum):
-    """The states, the most urgent first. ``CanaryHealth.rank`` puts canaries that affect users before the others."""
+    """The states of a canary's health, the most urgent first.
+
+    ``CanaryHealth.rank`` puts canaries that affect users before the others.
+    """
 
     ACTION_REQUIRED = "action-required"
     """Pullback cannot protect the users. A person must act now."""
@@ -45,11 +48,12 @@ _RANKS = {state: rank for rank, state in enumerate(HealthState)}
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class CanaryHealth:
-    """``why`` and ``next_step`` are sentences. ``command`` does the next step; empty if no command does it.
+    """The state of a canary, its causes, and the next steps.
 
-    ``why`` begins with what Pullback knows. Texts of alerts and people come after that. ``since`` is when the canary
-    came into this state; None if that is unknown. ``alternative`` is a condition, and the command for the case that it
-    is true.
+    ``why`` and ``next_step`` are sentences. ``command`` does the next step, and is empty if no command does it. ``why``
+    begins with what Pullback knows. Texts of alerts and people come after that. ``since`` is when the canary came into
+    this state, or None if that is unknown. ``alternative`` is a condition, and the command for the case that it is
+    true.
     """
 
     state: HealthState
@@ -59,13 +63,13 @@ class CanaryHealth:
     command: str = ""
     alternative: tuple[str, str] | None = None
     affects_users: bool = False
-    """Users get a version for which an alert fires or a rollback is necessary."""
+    """Whether users get a version for which an alert fires or a rollback is necessary."""
     bake_ends_at: datetime.datetime | None = None
-    """Set while an idle canary is in the bake of its promotion."""
+    """When the bake of the promotion ends. Set only while an idle canary is in that bake."""
     is_promoting: bool = False
-    """The analysis of a progressing canary has ended, and its revision becomes the stable version."""
+    """Whether the analysis of a progressing canary has ended, and its revision becomes the stable version."""
     further_steps: tuple[tuple[str, str], ...] = ()
-    """They follow the ``alternative``, and have its form."""
+    """The steps that follow the ``alternative``. Each is a condition and a command too."""
     causes: tuple[tuple[str, str], ...] = ()
     """The name and the sentences of each cause, the most urgent first. ``why`` consists of them and ``course``."""
     course: str = ""
@@ -75,13 +79,13 @@ class CanaryHealth:
 
     @property
     def rank(self) -> tuple[bool, int, float]:
-        """Sorts the most urgent first, and the newest first within a state."""
+        """The key that sorts the most urgent canary first, and the newest first within a state."""
         is_urgent = self.affects_users or self.state in {HealthState.ACTION_REQUIRED, HealthState.ROLLING_BACK}
         return not is_urgent, _RANKS[self.state], -self.since.timestamp() if self.since is not None else 0.0
 
 
 def describe_weight(canary: Canary, weight: float, rollback: Rollback | None, record: CanaryRevision | None) -> str:
-    """What determines the weight. ``rollback`` is the newest one of the revision, and ``record`` the revision."""
+    """Says what determines the weight. ``rollback`` is the newest one of the revision, and ``record`` the revision."""
     if rollback is not None and rollback.is_active:
         return f"Rollback {rollback.name} is active" if weight else f"kept at 0% by Rollback {rollback.name}"
     if not weight and canary.phase in _ENDED:
@@ -113,7 +117,8 @@ def began_at(rollback: Rollback) -> datetime.datetime:
 
 
 def describe_cause(rollback: Rollback) -> str:
-    """Unlike a message, a page has space for all words of a person."""
+    """Says why the canary was rolled back. Unlike a message, a page of the dashboard has space for all words of a
+    person."""
     if rollback.trigger is Trigger.MANUAL and rollback.alert is None:
         return sentence(rollbacks.quote_request(rollback))
     return rollbacks.describe_cause(rollback)

@@ -9,7 +9,7 @@ from daemon.model.measurements import ChartRange
 from daemon.model.revision import CanaryRevision
 
 _LAST_TIME = 10**11
-"""A stored number can be too large for a date."""
+"""The latest Unix time that is taken for a date. A stored number can be too large for one."""
 _SERIES: dict[str, Callable[[Counts, int], float | None]] = {
     "requests": lambda counts, seconds: counts.requests / seconds,
     "errors": lambda counts, _: counts.harmed_share,
@@ -18,7 +18,7 @@ _SERIES: dict[str, Callable[[Counts, int], float | None]] = {
 
 
 def list_rows(record: CanaryRevision | None) -> list[dict[str, Any]]:
-    """The first row has all requests, and no endpoint."""
+    """The rows of the table that compares both versions. The first row has all requests, and no endpoint."""
     found = read_comparison(record)
     return [
         {"endpoint": one.endpoint or None, "canary": _describe(one.canary), "stable": _describe(one.stable)}
@@ -27,7 +27,7 @@ def list_rows(record: CanaryRevision | None) -> list[dict[str, Any]]:
 
 
 def find_end(record: CanaryRevision | None) -> datetime.datetime | None:
-    """Until when the requests are counted. The leader stores them only every few seconds."""
+    """The time until which the requests are counted. The leader stores them only every few seconds."""
     end = max((period.end for period in _list_periods([record] if record else [])), default=None)
     return None if end is None or end > _LAST_TIME else datetime.datetime.fromtimestamp(end, datetime.UTC)
 
@@ -41,12 +41,13 @@ def _describe(answers: Answers) -> dict[str, Any]:
 
 
 def build_series(records: Iterable[CanaryRevision], span: ChartRange) -> dict[str, Any] | None:
-    """Each point sums up the periods that overlap the step after it. None if there is no point."""
+    """Builds the series of a chart, or None if they have no point. A point sums up the periods that overlap its
+    step."""
     return _sum_up(_list_periods(records), span)
 
 
 def build_promoted_series(record: CanaryRevision, span: ChartRange) -> dict[str, Any] | None:
-    """Only the time in which the new version has had all requests. It is still the side ``canary``."""
+    """Builds the series for the time in which the new version has had all requests. It is still the side ``canary``."""
     series = _sum_up((period for period in _list_periods([record]) if not period.stable.requests), span)
     return series and series | {"isPromoted": True}
 
@@ -63,6 +64,7 @@ def _sum_up(course: Iterable[Period], span: ChartRange) -> dict[str, Any] | None
             periods.append(period)
     if not any(by_point):
         return None
+
     series: dict[str, Any] = {name: {"canary": [], "stable": []} for name in _SERIES}
     for periods in by_point:
         canary = Counts()

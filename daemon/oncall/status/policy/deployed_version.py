@@ -17,18 +17,18 @@ from daemon.model.revision import CanaryRevision
 @dataclasses.dataclass(frozen=True, slots=True)
 class DeployedVersion:
     name: str = ""
-    """As people call it. Empty if it is unknown."""
+    """The name by which people call the version. Empty if it is unknown."""
     template_hash: str = ""
-    """Empty if the workload is unknown."""
+    """The hash of the workload's pod template. Empty if the workload is unknown."""
     is_unnamed: bool = False
-    """The controller still names the version before it."""
+    """Whether the controller still names the version before this one."""
     has_earlier_pods: bool = False
 
 
 def find_deployed(
     canary: Canary, workload: Workload | None, stable: Workload | None, revisions: Sequence[CanaryRevision], name: str
 ) -> DeployedVersion:
-    """``name`` is what people call the version of ``workload``."""
+    """Finds the version that ``workload`` has now. ``name`` is what people call that version."""
     if workload is None:
         return DeployedVersion(name)
     record = find_current(revisions, canary)

@@ -70,13 +70,22 @@ CAUSES: Mapping[str, Callable[[StatusFacts], Iterator[Finding]]] = {
     "starting-pods": pods.find_starting_pods,
     "refused-copy": configuration.find_refused_copy,
 }
-"""By the name that ``status -o json`` shows. Of two causes with the same state, the earlier one is more urgent."""
+"""The function that finds each cause, by the name that ``status -o json`` shows.
+
+Of two causes with the same state, the earlier one is more urgent.
+"""
 
 _ABOUT_STABLE = frozenset({"left-configuration", "after-rollback", "running-revert", "rollback", "outage"})
-"""If one of these says that users are affected, it tells of the same harm as ``_UNTOLD_HARM``, and knows more."""
+"""The causes that can tell of harm to stable.
+
+If one of them says that users are affected, it tells of the same harm as ``_UNTOLD_HARM``, and knows more.
+"""
 _RANKS = {state: rank for rank, state in enumerate((*HealthState, None))}
 _MAX_FURTHER_STEPS = 2
-"""Only an account of many canaries has more, and the status of each begins with its own."""
+"""The most steps that follow the alternative.
+
+Only an account of many canaries has more, and the status of each begins with its own.
+"""
 
 
 def diagnose(facts: StatusFacts) -> CanaryHealth:
@@ -132,14 +141,20 @@ def _list_quotes(facts: StatusFacts) -> tuple[str, ...]:
 
 
 def _rank(finding: Finding) -> tuple[int, bool]:
-    """By the state, with remarks last. Known harm to users comes before other emergencies, and before every hold."""
+    """The key that sorts findings by their state, with remarks last.
+
+    Known harm to users comes before other emergencies, and before every hold.
+    """
     is_harm = finding.account.affects_users and finding.state in {HealthState.ACTION_REQUIRED, None}
     state = HealthState.BLOCKED if is_harm and finding.state is None else finding.state
     return _RANKS[state], not is_harm
 
 
 def _choose_advice(usual: Sequence[Advice], remarks: Sequence[Finding]) -> Sequence[Advice]:
-    """A remark replaces the ``usual`` step, unless the release waits for a person to run its command."""
+    """Chooses the advice if no cause gives a state.
+
+    A remark replaces the ``usual`` step, unless the release waits for a person to run its command.
+    """
     if usual[0].command:
         return usual
     return next((remark.account.advice for remark in remarks if remark.account.advice), usual)

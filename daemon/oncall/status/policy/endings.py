@@ -1,6 +1,6 @@
 """How the releases of a service have ended. Pure.
 
-It follows from stored records alone, so all replicas agree, and no restart or new leader counts anything twice.
+The endings follow from stored records alone, so all replicas agree, and no restart or new leader counts anything twice.
 A release has one ending: a reverted one no longer counts as promoted. The way back is no release.
 """
 
@@ -29,7 +29,10 @@ _ENDINGS = {
 
 
 def list_endings(revisions: Iterable[CanaryRevision], rollbacks: Iterable[Rollback]) -> Iterator[Ended]:
-    """Rollbacks are kept for longer than the revisions of a busy service, so one counts only with its revision."""
+    """Yields the ending of each release, with its time.
+
+    Rollbacks are kept for longer than the revisions of a busy service, so one counts only with its revision.
+    """
     stopping = [rollback for rollback in rollbacks if _has_stopped_release(rollback)]
     for record in revisions:
         own = _list_recorded(record)
@@ -41,13 +44,19 @@ def list_endings(revisions: Iterable[CanaryRevision], rollbacks: Iterable[Rollba
 
 
 def _has_stopped_release(rollback: Rollback) -> bool:
-    """A person who ends a rollback lets its release go on. A revision that a tool brings back is the same release."""
+    """Whether the rollback counts as the ending of a release.
+
+    A person who ends a rollback lets its release go on. A revision that a tool brings back is the same release.
+    """
     is_real = rollback.timeline.zeroed_at is not None and not (rollback.dry_run or rollback.is_drill)
     return is_real and not rollback.released_by and rollback.trigger is not Trigger.RETURN
 
 
 def _list_recorded(record: CanaryRevision) -> list[Ended]:
-    """One record has all releases of its pod template: retries, and those that change only a ConfigMap."""
+    """The endings in the timeline of a record.
+
+    One record has all releases of its pod template: retries, and those that change only a ConfigMap.
+    """
     found: list[Ended] = []
     phases = (entry for entry in record.timeline if entry.kind is EntryKind.PHASE)
     # The controller and the log of versions can both report one promotion.

@@ -12,7 +12,7 @@ from daemon.model.freeze import Freeze, Request
 class FreezeSummary(NamedTuple):
     text: str
     command: str
-    """Ends it."""
+    """The command that ends the freeze."""
 
 
 def end_command(namespace: str | None) -> str:
@@ -38,7 +38,7 @@ def summarize(freezes: Iterable[Freeze]) -> list[FreezeSummary]:
 
 
 def describe_passage(canary: Canary) -> str:
-    """Empty unless a version may pass the freeze of this canary."""
+    """Says who has let which version pass the freeze of this canary. Empty if no version may pass."""
     freeze = canary.freeze
     if freeze is None or freeze.holds:
         return ""

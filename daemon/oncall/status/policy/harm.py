@@ -15,7 +15,7 @@ _BROKEN_STABLE = "Users are affected: stable has been in trouble since before th
 
 
 def describe(facts: StatusFacts) -> str:
-    """The sentences that say so. Empty if no harm is known that outlasts the canary's own requests."""
+    """Says that users are affected, and by what. Empty if no harm is known that outlasts the canary's own requests."""
     if facts.harm_after_rollback is not None:
         return outages.describe_harm(facts.harm_after_rollback.outage)
     if facts.bake_ends_at is not None and (trouble := facts.last_verdict.memory.trouble):
@@ -27,7 +27,10 @@ def describe(facts: StatusFacts) -> str:
 
 
 def _has_replaced_stable(facts: StatusFacts, page: Rollback) -> bool:
-    """A controller reports the end of a promotion or a revert only some time after the last earlier pod has gone."""
+    """Whether another version has replaced that of the ``page`` in all stable pods.
+
+    A controller reports the end of a promotion or a revert only some time after the last earlier pod has gone.
+    """
     if is_gone(page.revision, facts.revisions):
         return True
     is_replacing = facts.is_promoting and facts.effective_rollback is not page
@@ -35,7 +38,7 @@ def _has_replaced_stable(facts: StatusFacts, page: Rollback) -> bool:
 
 
 def is_stable_broken(facts: StatusFacts) -> bool:
-    """By the baseline of a release that runs, or whose pods are still replacing the earlier ones."""
+    """Whether the baseline shows that stable is broken, for a release that runs or still replaces the earlier pods."""
     is_updating = facts.bake_ends_at and count_earlier_pods(facts.canary, facts.stable)
     verdict = facts.last_verdict if is_updating else facts.verdict
     return any(baseline.is_broken for baseline in verdict.memory.baselines)

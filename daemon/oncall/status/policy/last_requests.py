@@ -11,7 +11,10 @@ from daemon.model.measurements import Points
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Period:
-    """Positions in a series of points: the last reading without a new failure, and the reading of the last request."""
+    """The part of a series of points that has the last requests of a canary.
+
+    ``first`` is the position of the last reading without a new failure, and ``last`` that of the last request.
+    """
 
     first: int
     last: int
@@ -21,7 +24,7 @@ class Period:
 
 
 def find_period(requests: Points, failures: Points) -> Period | None:
-    """None without requests."""
+    """Finds the period from the first failure to the last request. Returns None if there are no requests."""
     readings = find_rises(requests)
     if not readings:
         return None
@@ -30,8 +33,11 @@ def find_period(requests: Points, failures: Points) -> Period | None:
 
 
 def find_rises(counter: Points) -> dict[int, float]:
-    """A sum of counters falls when a pod ends. A series that appears has counted its first value since the start of its
-    pod."""
+    """How much a counter has risen, by the position of each rise.
+
+    A sum of counters falls when a pod ends. A series that appears has counted its first value since the start of its
+    pod.
+    """
     known = [(position, value) for position, value in enumerate(counter) if value is not None]
     known = [(0, 0.0), *known] if known and known[0][0] else known
     return {position: value - before for (_, before), (position, value) in itertools.pairwise(known) if value > before}

@@ -22,10 +22,10 @@ from daemon.oncall.notices.policy.release_warnings import select_finders
 from daemon.traffic.limit.traffic_limit import find_stored_limit
 
 AFTER_ROLLBACK = "after-rollback"
-"""The name of that finder."""
+"""The name of the finder of the page about harm after a rollback."""
 _NOTHING_SENT = DeliveryState("status", "")
 _OF_OTHER_CAUSES = frozenset({"ends of pages"})
-"""The account of the rollback tells what these finders find."""
+"""The finders that the status leaves out, because the account of the rollback tells what they find."""
 _FINDERS = {name: find for name, find in select_finders(ChannelStyle.INCIDENT).items() if name not in _OF_OTHER_CAUSES}
 
 
@@ -54,6 +54,7 @@ def find_pages(
         revisions_of=lambda ref: revisions if ref == canary.ref else (),
         limit=lambda _: limit,
     )
+
     pages: dict[str, list[Account]] = {}
     for name, find in _FINDERS.items():
         if name == "missed-alerts":
@@ -71,7 +72,7 @@ def find_pages(
 
 
 def find_pages_of_neighbors(canary: Canary, releases: Iterable[tuple[Canary, CanaryRevision]]) -> list[Account]:
-    """The page that names this service as the one that fails. The record of a held release has its facts."""
+    """The page that names this service as the one that fails, if any. The record of a held release has its facts."""
     for release, record in releases:
         neighbor = neighbor_page.find_paged(record, release)
         if neighbor and (release.ref.namespace, neighbor.name) == (canary.ref.namespace, canary.ref.name):

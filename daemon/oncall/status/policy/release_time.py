@@ -15,7 +15,10 @@ from daemon.oncall.accounts.rollback_state import find_analysis
 
 
 def is_of_present_release(record: Rollback, canary: Canary | None, revisions: Iterable[CanaryRevision]) -> bool:
-    """False once another revision has begun, or another attempt of this one."""
+    """Whether the rollback is about the canary's present release.
+
+    It is not once another revision has begun, or another attempt of this one.
+    """
     if canary is None or canary.revision != record.revision:
         # A request that names no revision gets the present one when a daemon accepts it.
         return canary is not None and not record.revision and not record.is_finished
@@ -30,7 +33,10 @@ def is_of_present_release(record: Rollback, canary: Canary | None, revisions: It
 def find_start(
     record: Rollback, revisions: Iterable[CanaryRevision], rollbacks: Iterable[Rollback]
 ) -> datetime.datetime | None:
-    """The start of its analysis, or the last requests of the release before it. None if neither is known."""
+    """When the requests of the rolled-back release can have begun.
+
+    That is the start of its analysis, or the last requests of the release before it. None if neither is known.
+    """
     analysis = find_analysis(record, revisions)
     ends = (other.timeline.proved_at or other.timeline.zeroed_at for other in rollbacks if other.name != record.name)
     times = filter(None, (analysis.started_at if analysis is not None else None, *ends))

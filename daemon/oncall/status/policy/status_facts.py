@@ -25,7 +25,7 @@ _NO_VERDICT = CanaryVerdict(VerdictState.UNKNOWN)
 
 
 class HeldFix(NamedTuple):
-    """The ``rollback`` of an earlier revision waits for the new pods. ``missing`` says what they lack."""
+    """A fix that the ``rollback`` of an earlier revision keeps at 0%. ``missing`` says what its new pods lack."""
 
     rollback: Rollback
     missing: str
@@ -36,14 +36,14 @@ class StatusFacts:
     canary: Canary
     limit: TrafficLimit
     weight: float | None = None
-    """None if it is unknown, and for a canary with neither a release nor a rollback."""
+    """The canary's weight. None if it is unknown, and for a canary with neither a release nor a rollback."""
     revisions: Sequence[CanaryRevision] = ()
     record: CanaryRevision | None = None
     """The record of the canary's revision."""
     detection: CheckRecord | None = None
-    """The recorded verdict on that revision."""
+    """The recorded verdict on the canary's revision."""
     rollback: Rollback | None = None
-    """The newest rollback of that revision."""
+    """The newest rollback of the canary's revision."""
     rollbacks: Sequence[Rollback] = ()
     """The rollbacks of all revisions."""
     held_fix: HeldFix | None = None
@@ -57,23 +57,26 @@ class StatusFacts:
     """The incidents of other releases that name this service as the one that fails."""
     empty_routes: Sequence[str] = ()
     is_switched_off: bool = False
-    """Stable is scaled to 0 between releases."""
+    """Whether stable is scaled to 0 between releases."""
     silence: WebhookSilence | None = None
     standstill: Standstill | None = None
     bake_ends_at: datetime.datetime | None = None
     protection: ProtectionState | None = None
     is_for_pipeline: bool = False
-    """The reader relies on the protection even if nobody has asked for it, and acts on the state of the release."""
+    """Whether the reader is a pipeline.
+
+    It relies on the protection even if nobody has asked for it, and acts on the state of the release.
+    """
     answered_page: Rollback | None = None
     """The page about the version that a running revert replaces."""
     open_page: Rollback | None = None
     """The page about a version that no promotion has replaced in all stable pods."""
     harm_after_rollback: Harm | None = dataclasses.field(default=None, kw_only=True)
-    """Also before it has lasted long enough for a page."""
+    """The harm that users still suffer after a rollback, also before it has lasted long enough for a page."""
     unread_paths: str = dataclasses.field(default="", kw_only=True)
     """The paths to the canary that Pullback can neither read nor write."""
     has_ending_pods: bool = dataclasses.field(default=False, kw_only=True)
-    """The last pods that stable has replaced can still answer requests."""
+    """Whether the last pods that stable has replaced can still answer requests."""
     workload_version: str = dataclasses.field(default="", kw_only=True)
     is_daemon_stopped: bool = dataclasses.field(default=False, kw_only=True)
 
@@ -87,7 +90,7 @@ class StatusFacts:
 
     @property
     def reverted_workload(self) -> Workload | None:
-        """The one that a revert writes."""
+        """The workload that a revert writes."""
         return self.workload if self.canary.has_controller else self.stable
 
     @functools.cached_property
@@ -97,14 +100,14 @@ class StatusFacts:
 
     @functools.cached_property
     def recovery(self) -> Account | None:
-        """Set if ``rollback`` is a page after the promotion, and its cause has passed."""
+        """The account of the recovery, if ``rollback`` is a page after the promotion and its cause has passed."""
         if self.rollback is None or self.record is None:
             return None
         return ends.describe_recovery(self.rollback, self.record, self.canary)
 
     @functools.cached_property
     def effective_rollback(self) -> Rollback | None:
-        """``rollback``, if it explains what users get."""
+        """The newest rollback of the revision, if it explains what users get."""
         if self.rollback is None or self.is_withdrawn or self.recovery is not None:
             return None
         return self.rollback if rollbacks.is_in_effect(self.rollback, self.canary, self.weight) else None
@@ -138,12 +141,12 @@ class StatusFacts:
 
     @property
     def last_verdict(self) -> CanaryVerdict:
-        """Also after the end of the release."""
+        """The last recorded verdict on the revision, also after the end of the release."""
         return self.detection.verdict if self.detection is not None else _NO_VERDICT
 
     @functools.cached_property
     def verdict(self) -> CanaryVerdict:
-        """Empty after the end of the release."""
+        """The verdict on the release that is under way. An empty one after the end of the release."""
         return self.last_verdict if self.is_under_way else _NO_VERDICT
 
     @property
@@ -153,7 +156,7 @@ class StatusFacts:
 
     @property
     def usual_state(self) -> HealthState:
-        """The state without any cause."""
+        """The state that the canary has if no cause gives it another."""
         return HealthState.PROGRESSING if self.is_under_way else HealthState.IDLE
 
     def find_entry_time(self, kind: EntryKind, prefixes: Collection[str]) -> datetime.datetime | None:

@@ -33,7 +33,10 @@ def list_holds(record: CanaryRevision | None) -> list[Interruption]:
 
 
 def is_verdict_current(check: CheckRecord, canary: Canary, weight: float, *, is_rolled_back: bool) -> bool:
-    """The leader records no verdict after the analysis, and a new one only some seconds after the first weight."""
+    """Whether the recorded verdict still describes the canary.
+
+    The leader records no verdict after the analysis, and a new one only some seconds after the first weight.
+    """
     if check.verdict.state is VerdictState.FAILING:
         return True
     is_before_traffic = check.verdict.state is VerdictState.UNKNOWN and not check.verdict.memory.has_traffic

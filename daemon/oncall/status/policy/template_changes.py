@@ -10,11 +10,11 @@ from daemon.util.parsing.lenient import at, mapping, sequence
 _CONTAINERS = ("containers", "initContainers")
 _DESCRIBED = frozenset({"name", "image", "env", "command", "args", *_CONTAINERS})
 _COPY_SUFFIX = "-primary"
-"""Flagger adds it to the names of the ConfigMaps, Secrets and labels that the stable pods use."""
+"""The suffix that Flagger adds to the names of the ConfigMaps, Secrets and labels that the stable pods use."""
 
 
 def describe_changes(old: Json, new: Json) -> list[str]:
-    """One line for each change, the images first."""
+    """Describes how two pod templates differ: one line for each change, the images first."""
     before = _containers(old)
     after = _containers(new)
     if len(before) == len(after) == 1:
@@ -79,7 +79,8 @@ def _compare_arguments(old: Json, new: Json) -> Iterator[str]:
 
 
 def _list_arguments(container: Json) -> list[str]:
-    """An option and its value are one entry, because the value alone says nothing."""
+    """The command and the arguments of a container. An option and its value are one entry: a value alone says
+    nothing."""
     found: list[str] = []
     for word in map(str, (*sequence(container.get("command")), *sequence(container.get("args")))):
         follows_option = found and found[-1].startswith("-") and not {"=", " "} & set(found[-1])

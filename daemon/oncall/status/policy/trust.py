@@ -23,7 +23,7 @@ class DoubtKind(enum.StrEnum):
     OUTDATED = "outdated"
     NO_DAEMON = "no-daemon"
     NO_LEADER = "no-leader"
-    """Only a replica can tell this from ``NO_DAEMON``."""
+    """No replica is the leader. Only a replica can tell this from ``NO_DAEMON``."""
     DAEMON_UNKNOWN = "daemon-unknown"
 
 
@@ -38,13 +38,16 @@ _HEADLINES = {
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Doubt:
-    """``detail`` has the cause, and what to do. ``since`` is None if it is unknown."""
+    """A reason not to trust what the status shows.
+
+    ``detail`` has the cause, and what to do. ``since`` is None if it is unknown.
+    """
 
     kind: DoubtKind
     detail: str
     since: datetime.datetime | None = None
     command: str = ""
-    """Shows the pods of a daemon that does not run."""
+    """The command that shows the pods of a daemon that does not run."""
 
     @property
     def headline(self) -> str:
@@ -85,7 +88,7 @@ def is_stopped(doubt: Doubt | None) -> bool:
 
 
 def describe_rollbacks(doubt: Doubt | None) -> str:
-    """Whether alerts still cause rollbacks, for the result of a pause."""
+    """Says whether alerts still cause rollbacks, for the result of a pause."""
     if is_stopped(doubt):
         return "no daemon runs, so nothing rolls the canary back; start the daemon"
     is_known = doubt is None or doubt.kind is DoubtKind.NO_LEADER
@@ -93,7 +96,8 @@ def describe_rollbacks(doubt: Doubt | None) -> str:
 
 
 def evaluate_protection(canary: Canary, now: datetime.datetime, doubt: Doubt | None) -> protection.ProtectionState:
-    """What is known to be missing stays missing in a doubt."""
+    """Evaluates the protection of a canary. In a doubt, "protected" becomes "unknown", and what is missing stays
+    missing."""
     found = protection.evaluate(canary, now, is_running=not is_stopped(doubt))
     if doubt is None or found.state is not protection.State.PROTECTED:
         return found
@@ -101,7 +105,10 @@ def evaluate_protection(canary: Canary, now: datetime.datetime, doubt: Doubt | N
 
 
 def withhold_assurance(canary: Canary, health: CanaryHealth, doubt: Doubt | None) -> CanaryHealth:
-    """Trouble is told as always. But nobody can promise that there is none, or that a release goes on by itself."""
+    """Removes the assurances from a health while there is a doubt.
+
+    Trouble is told as always. But nobody can promise that there is none, or that a release goes on by itself.
+    """
     if doubt is None:
         return health
     unknown = "Problems can go unnoticed."
@@ -115,7 +122,10 @@ def withhold_assurance(canary: Canary, health: CanaryHealth, doubt: Doubt | None
 
 
 def _advise_start(canary: Canary, health: CanaryHealth, doubt: Doubt) -> CanaryHealth:
-    """The usual steps wait for the daemon, or promise what it does. Only one that ends harm without it comes first."""
+    """Replaces the next steps of a health with the advice to start the daemon.
+
+    The usual steps wait for the daemon, or promise what it does. Only one that ends harm without it comes first.
+    """
     start = Advice("Start the daemon. This command shows its pods.", doubt.command)
     plan = set_to_zero(canary).command
     is_abandoned = health.state is HealthState.ROLLING_BACK and "rollback" in dict(health.causes)

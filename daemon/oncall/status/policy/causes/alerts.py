@@ -23,7 +23,7 @@ def find_missed_alert(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_left_out_alert(facts: StatusFacts) -> Iterator[Finding]:
-    """Pullback does not act on such an alert, so the release goes on."""
+    """Finds the alerts that name the canary, but that Pullback does not act on. The release goes on."""
     by_name = {alert.alertname: alert for alert in _list_missed(facts) if alert.reason == Reason.NAME_NOT_POLLED}
     for missed in by_name.values():
         yield Finding(HealthState.PROGRESSING, describe_missed(missed, facts.canary), missed.at)
@@ -42,7 +42,8 @@ def find_alert_hold(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_older_alert(facts: StatusFacts) -> Iterator[Finding]:
-    """Near the promotion, a page tells of it."""
+    """Finds an alert that began before this version or has not been seen to end. Near the promotion, a page tells of
+    it."""
     if facts.has_failed or "firing-alerts" in facts.pages:
         return
     suppressed = facts.canary.suppressed_notes if facts.is_running else ()

@@ -1,4 +1,7 @@
-"""A ConfigMap or a stable pod still has the content of a release that was taken back, or a copy is missing."""
+"""The causes about configuration.
+
+A ConfigMap or a stable pod still has the content of a release that was taken back, or a copy is missing.
+"""
 
 from collections.abc import Iterator
 
@@ -16,10 +19,12 @@ def find_leftover(facts: StatusFacts) -> Iterator[Finding]:
     leftover = facts.canary.configuration.leftover
     if leftover is None:
         return
+
     still_left = config_maps.describe_left(canary)
     restore = config_maps.advise_restore(canary)
     is_undo = facts.is_running and canary.is_way_back  # it is about to replace the stable pods
     pods = config_maps.describe_pods(canary, facts.stable)
+
     if pods is not None and (pages := tell_harm_after_rollback(facts)):
         yield from pages
     elif is_undo or pods is None:
@@ -40,7 +45,8 @@ def find_leftover(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def _do_requests_fail(facts: StatusFacts) -> bool:
-    """A route without pods has its own, more urgent step."""
+    """Whether a page shows that requests fail. A route without pods does not count: it has its own, more urgent
+    step."""
     pages = (*accounts for finder, accounts in facts.pages.items() if finder != "outages")
     has_paged_in_bake = facts.effective_rollback is not None and is_after_promotion(facts.effective_rollback)
     was_paged = has_paged_in_bake or bool(facts.canary.configuration.left_harm)

@@ -1,4 +1,4 @@
-"""The controller takes no step, for another reason than Pullback or the new pods."""
+"""The causes for a controller that takes no step, for another reason than Pullback or the new pods."""
 
 from collections.abc import Iterator
 

@@ -23,7 +23,8 @@ _EXPIRING = "Nobody renews its hold, so the weight can rise."
 
 
 def find_overrule(facts: StatusFacts) -> Iterator[Finding]:
-    """A finding that a person has accepted needs no action, and fails no pipeline."""
+    """Remarks that the detection is overruled. A finding that a person has accepted needs no action, and fails no
+    pipeline."""
     overrule = facts.canary.overrule
     check = facts.detection
     is_past_bake = facts.record is not None and facts.record.promoted_at is not None and facts.bake_ends_at is None
@@ -60,7 +61,10 @@ def find_unready_canary(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_silent_canary(facts: StatusFacts) -> Iterator[Finding]:
-    """Unlike other pages, this one decides for a pipeline, because only a person ends the strike."""
+    """Finds a canary that no request reaches.
+
+    Unlike other pages, this one decides for a pipeline, because only a person ends the strike.
+    """
     if facts.verdict.memory.silence:
         account = releases.describe_unreached(facts.verdict, facts.canary)
         held = read_hold(facts)
@@ -118,7 +122,7 @@ def find_earlier_strike(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_doubt(facts: StatusFacts) -> Iterator[Finding]:
-    """A finding that holds the release no longer, or not yet."""
+    """Remarks on a finding that holds the release no longer, or not yet."""
     verdict = facts.verdict
     if not facts.is_running or verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING} or _is_restricted(facts):
         return
@@ -130,7 +134,10 @@ def find_doubt(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def read_hold(facts: StatusFacts) -> Restriction | None:
-    """Without its annotation, a hold only closes the gates, and a Rollout has none."""
+    """The restriction by which the detection holds the release, or None if none has an effect.
+
+    Without its annotation, a hold only closes the gates, and a Rollout has none.
+    """
     has_effect = facts.canary.current_hold is not None or facts.canary.has_gates
     return facts.limit.find(*OVERRULABLE) if facts.is_running and has_effect else None
 
@@ -156,7 +163,7 @@ def _describe_hold(held: Restriction, facts: StatusFacts) -> Finding:
 
 
 def _explain(cause: Cause, stored_evidence: str, facts: StatusFacts) -> str:
-    """Empty if an outage is the reason, because that is a cause of its own."""
+    """Says why the detection restricts the release. Empty if an outage is the reason, which is a cause of its own."""
     outage = facts.verdict.memory.outage
     neighbor = facts.verdict.memory.neighbor
     if outage is not None and outage.phase in {OutagePhase.CUT, OutagePhase.SHARED}:

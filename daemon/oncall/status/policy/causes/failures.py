@@ -1,4 +1,4 @@
-"""A release has ended badly: by a rollback, by its controller, or because a deployment has undone a revert."""
+"""The causes for a release that has ended badly: by a rollback, by its controller, or by an undone revert."""
 
 import dataclasses
 import datetime
@@ -39,14 +39,17 @@ def find_running_revert(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_rollback(facts: StatusFacts) -> Iterator[Finding]:
-    """An undone revert is stored as a rollback too, and its own account knows more. So does that of a running one."""
+    """Finds the rollback that explains what users get.
+
+    An undone revert is stored as a rollback too, but its own account knows more. So does that of a running revert.
+    """
     is_told = any(find_undone_revert(facts)) or (facts.rollback is facts.answered_page and not facts.is_for_pipeline)
     if facts.effective_rollback is not None and not is_told:
         yield _describe_rollback(facts.effective_rollback, facts)
 
 
 def find_recovery(facts: StatusFacts) -> Iterator[Finding]:
-    """The person who was paged after the promotion must find the end of that alarm."""
+    """Remarks that the alarm after the promotion is over. The person who was paged must find its end in the status."""
     if facts.recovery is not None:
         yield Finding(None, facts.recovery)
 
@@ -61,7 +64,7 @@ def find_dry_run(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_failure(facts: StatusFacts) -> Iterator[Finding]:
-    """The controller reports a failure, and no rollback explains it."""
+    """Finds a failure that the controller reports, and that no rollback explains."""
     if not facts.has_failed or facts.is_rolled_back:
         return
     canary = facts.canary
@@ -72,6 +75,7 @@ def find_failure(facts: StatusFacts) -> Iterator[Finding]:
         return
     if facts.record is None and awaits_release(canary, facts.workload, facts.stable, facts.revisions):
         return  # Flagger keeps the phase of the previous revision until it begins this one
+
     why = f"{canary.controller} ended the analysis: the revision failed."
     if facts.rollback is not None and facts.rollback.failure is not None:  # a dry run, or a person has ended it
         why = rollbacks.describe_cause(facts.rollback)
@@ -81,6 +85,7 @@ def find_failure(facts: StatusFacts) -> Iterator[Finding]:
         why = "Pullback has aborted the release."
         if facts.last_verdict.state is VerdictState.FAILING:
             why += f" {sentence(without_statistics(facts.last_verdict.evidence))}"
+
     steps = [advice.DEPLOY_FIX]
     if facts.rollback is not None and facts.rollback.released_by:
         steps.append(advice.retry(canary, "To ship this version", is_rollback_active=False))
@@ -91,7 +96,10 @@ def find_failure(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def _add_pending_fix(account: Account, facts: StatusFacts) -> Account:
-    """Until the controller notices a fix, the status is that of the failed release, whose advice is to deploy one."""
+    """Adds a deployed fix to the account of a failure.
+
+    Until the controller notices the fix, the status is that of the failed release, whose advice is to deploy one.
+    """
     if not facts.has_pending_version:
         return account
     pending = f"Version {facts.workload_version} is pending." if facts.workload_version else "A new version is pending."
@@ -131,6 +139,7 @@ def _describe_rollback(record: Rollback, facts: StatusFacts) -> Finding:
     )
     state = find_state(record)
     account = rollbacks.describe(record, facts.canary, present)
+
     if state is RollbackState.ACTION_REQUIRED:
         since = entered(RollbackPhase.ESCALATED) or record.timeline.escalated_at or record.started_at
         return Finding(HealthState.ACTION_REQUIRED, account, since)

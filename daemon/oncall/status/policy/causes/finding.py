@@ -9,12 +9,18 @@ from daemon.oncall.status.policy.canary_health import HealthState
 
 class Finding(NamedTuple):
     state: HealthState | None
-    """None for a remark: the state stays, and so does a step that the release asks of a person."""
+    """The state that the cause gives the canary.
+
+    None for a remark: the state stays, and so does a step that the release asks of a person.
+    """
     account: Account
-    """It needs advice, unless the finding is a remark."""
+    """What the status says about the cause. The account needs advice, unless the finding is a remark."""
     since: datetime.datetime | None = None
     decides_pipeline: bool = True
-    """False if ``pullback wait`` only tells it. A page about stable must not make a pipeline undo the way out."""
+    """Whether the finding decides the result of ``pullback wait``. If not, the command only tells it.
+
+    A page about stable must not make a pipeline undo the way out.
+    """
 
 
 def tell(why: str, *advice: Advice, affects_users: bool = False) -> Account:

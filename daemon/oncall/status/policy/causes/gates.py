@@ -1,4 +1,4 @@
-"""A release waits for a person or for a check."""
+"""The causes for a release that waits for a person or for a check."""
 
 import datetime
 from collections.abc import Iterator
@@ -34,10 +34,12 @@ def find_pause(facts: StatusFacts) -> Iterator[Finding]:
             account = broken_freeze.describe(canary, freeze, facts.revisions, facts.limit.freeze_breach)
             yield Finding(HealthState.ACTION_REQUIRED, account, decides_pipeline=False)
         return
+
     if canary.paused:
         person = f"Paused by {canary.paused_by or 'a person'}"
         why = sentence(f"{person}: {canary.paused_reason}" if canary.paused_reason else person)
         yield from _tell_pause(facts, why, "Resume it when the reason is gone.")
+
     if freeze is None:
         return
     if not freeze.holds:
@@ -81,7 +83,8 @@ def find_closed_gate(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_failed_check(facts: StatusFacts) -> Iterator[Finding]:
-    """A gate gives only its first reason, which can be a soak time or a hold."""
+    """Finds a failed check that the gate does not name. A gate gives only its first reason, such as a soak time or a
+    hold."""
     failed = facts.limit.find(Cause.FAILED_CHECK) if facts.is_running else None
     if failed is not None and _read_refusal(facts) is not Reason.CHECK_FAILED:
         account = tell(sentence(failed.detail), Advice(f"Wait. {releases.describe_outlook(facts.limit)}"))

@@ -1,4 +1,4 @@
-"""The release waits for its new pods."""
+"""The causes for a release that waits for its new pods."""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""Harm that is not the canary's alone, and all else that people are paged for."""
+"""The causes about harm that is not the canary's alone, and about all else that people are paged for."""
 
 from collections.abc import Iterator
 
@@ -13,15 +13,19 @@ from daemon.oncall.status.policy.pages import AFTER_ROLLBACK
 from daemon.oncall.status.policy.status_facts import StatusFacts
 
 _NOTABLE_SHARE = 0.05
+"""The smallest share of failed requests that the status mentions. Less is the usual error rate of many services."""
 _NOTABLE_FAILURES = 10
-"""Fewer failures, or a smaller share, are the usual errors of many services."""
+"""The fewest failed requests that the status mentions. Fewer are the usual errors of many services."""
 _FIND_CAUSE = Advice("Find the cause of these failures. Begin with the dependencies of the service.")
 _FIND_IN_VERSION = Advice("Find the cause of these failures. Begin with what the new version changes.")
 _REPLACE = Advice("Make sure that a fix or the last good version replaces those pods.")
 
 
 def find_harm_after_rollback(facts: StatusFacts) -> Iterator[Finding]:
-    """With stable pods that have left content, the cause ``left-configuration`` has this account."""
+    """Finds the page about harm after a rollback.
+
+    If stable pods have content that the release has left, the cause ``left-configuration`` has this account instead.
+    """
     if config_maps.describe_pods(facts.canary, facts.stable) is None:
         yield from tell_harm_after_rollback(facts)
 
@@ -33,7 +37,11 @@ def tell_harm_after_rollback(facts: StatusFacts) -> list[Finding]:
 
 
 def find_page(facts: StatusFacts) -> Iterator[Finding]:
-    """A failure of the release outdates the advice of its pages. Stable needs its pods all the more."""
+    """Finds the pages that are no cause of their own.
+
+    A failure of the release outdates the advice of its pages, so they become remarks. The page about a route without
+    pods does not, because stable needs its pods all the more.
+    """
     for finder, accounts in facts.pages.items():
         if finder in {AFTER_ROLLBACK, "silent-canaries"}:  # these have their own causes
             continue
@@ -65,7 +73,7 @@ def find_failing_neighbor(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_untold_harm(facts: StatusFacts) -> Iterator[Finding]:
-    """``diagnose`` leaves it out if another cause tells of that harm."""
+    """Finds known harm to users. ``diagnose`` leaves this finding out if another cause tells of that harm."""
     if not (why := harm.describe(facts)):
         return
     page = facts.open_page
@@ -77,7 +85,11 @@ def find_untold_harm(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_common_failures(facts: StatusFacts) -> Iterator[Finding]:
-    """A canary that fails as often as stable is no finding. The sums do not show whether the failures go on."""
+    """Remarks on a notable number of failed requests that the canary is not blamed for.
+
+    A canary that fails as often as stable is no finding of the detection. The sums do not show whether the failures go
+    on.
+    """
     verdict = facts.verdict
     sums = facts.verdict.memory.sums
     fails_on_stable = _is_notable(sums.stable_failed, sums.stable)
@@ -94,7 +106,7 @@ def find_common_failures(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def find_empty_route(facts: StatusFacts) -> Iterator[Finding]:
-    """A page or a rollback has its own account of the routes."""
+    """Finds a route that leads to no ready pod, unless a page or a rollback has its own account of the routes."""
     if facts.empty_routes and "outages" not in facts.pages and not (facts.rollback and facts.rollback.is_active):
         account = tell(f"{facts.empty_routes[0]}.", Advice(f"These requests fail. {outages.START_PODS}"))
         yield Finding(facts.usual_state, account, facts.canary.analysis_started_at if facts.is_running else None)
@@ -105,5 +117,5 @@ def _is_notable(failed: int, requests: int) -> bool:
 
 
 def _remark_on_harm(why: str) -> Finding:
-    """The state stays, because the release can be the way out."""
+    """Builds a remark that users are affected. The state stays, because the release can be the way out."""
     return Finding(None, tell(why, _FIND_CAUSE, affects_users=True))

@@ -1,4 +1,4 @@
-"""Flagger does not get through to Pullback, or Pullback could not stop a canary that fails."""
+"""The causes about the setup: Flagger does not get through to Pullback, or Pullback could not stop a failing canary."""
 
 from collections.abc import Iterator
 
@@ -37,7 +37,7 @@ def find_missing_protection(facts: StatusFacts) -> Iterator[Finding]:
 
 
 def read_expected_protection(facts: StatusFacts) -> ProtectionState | None:
-    """None if nobody relies on it."""
+    """The state of the canary's protection. None if nobody relies on the protection."""
     canary = facts.canary
     never_analyses = canary.skips_analysis and canary.analysis_skipped is None
     return facts.protection if facts.is_for_pipeline or is_expected(canary) or never_analyses else None
