@@ -22,7 +22,10 @@ from daemon.settings.fields import FileSecret
 from daemon.util import errors
 
 MIN_WEBHOOK_SECRET_CHARACTERS = 32
-"""The password of one namespace can be used to test guesses of the secret, so the secret must be long."""
+"""The shortest secret for Flagger's webhooks.
+
+The password of one namespace can be used to test guesses of the secret, so the secret must be long.
+"""
 
 
 class TokenAuthenticator:
@@ -50,7 +53,7 @@ class TokenAuthenticator:
         return bool(self._bearers or self._passwords)
 
     def accepts(self, authorization: str) -> bool:
-        """``authorization`` is the value of the header."""
+        """Whether the value of an ``Authorization`` header gives access."""
         if self.anonymous:
             return True
         scheme, _, value = authorization.partition(" ")
@@ -105,7 +108,7 @@ class WebhookAuthenticator:
 
 
 class Authenticators(NamedTuple):
-    """One for each kind of caller."""
+    """The authenticators of the daemon, one for each kind of caller."""
 
     alertmanager: TokenAuthenticator
     flagger: WebhookAuthenticator
@@ -113,7 +116,8 @@ class Authenticators(NamedTuple):
 
 
 def webhook_password(secret: str, namespace: str) -> str:
-    """The HMAC-SHA256 that `printf NAMESPACE | openssl dgst -sha256 -hmac SECRET` prints."""
+    """The password of a namespace: the HMAC-SHA256 that ``printf NAMESPACE | openssl dgst -sha256 -hmac SECRET``
+    prints."""
     return hmac.new(secret.encode(), namespace.encode(), hashlib.sha256).hexdigest()
 
 
@@ -141,7 +145,7 @@ def _validate(secrets: Sequence[FileSecret], min_characters: int = 1) -> None:
 
 
 def _decode_basic(value: str) -> tuple[str, str]:
-    """Username and password. Both are empty if the value is invalid."""
+    """Decodes the username and the password of basic authentication. Both are empty if the value is invalid."""
     try:
         username, _, password = base64.b64decode(value, validate=True).decode().partition(":")
     except ValueError:  # not base64, not UTF-8, or not ASCII
@@ -176,7 +180,7 @@ _FORBIDDEN = "open the address that `pullback dashboard` has printed"
 
 
 class LocalAccess:
-    """``port`` is known once the server listens."""
+    """Lets only the user's own browser reach ``pullback dashboard``. ``port`` is known once the server listens."""
 
     def __init__(self, token: str) -> None:
         self._token = token
@@ -188,7 +192,8 @@ class LocalAccess:
         return f"http://127.0.0.1:{self.port}/?token={self._token}"
 
     def create_one_time_url(self) -> str:
-        """For the command line of a browser, which other users of this computer can read. It is valid once."""
+        """Creates a URL that is valid once, for the command line of a browser, which other users of this computer can
+        read."""
         self._one_time_token = secrets.token_urlsafe(32)
         return f"http://127.0.0.1:{self.port}/?token={self._one_time_token}"
 

@@ -29,11 +29,11 @@ class GateHandler(Protocol):
 
 
 class Subscription(Protocol):
-    """The changes since the last report."""
+    """Collects the canaries that have changed since the last report."""
 
     @property
     def closed(self) -> bool:
-        """No change will follow."""
+        """Whether the subscription has ended, so that no change will follow."""
         ...
 
     async def wait(self) -> None:
@@ -49,7 +49,7 @@ class Dashboard(Protocol):
     """Documents for the pages of the dashboard."""
 
     def subscribe(self) -> AbstractContextManager[Subscription | None]:
-        """None if there are too many subscribers."""
+        """Subscribes to the changes of canaries. The context gives None if there are too many subscribers."""
         ...
 
     def changes(self, position: int) -> dict[str, Any]: ...
@@ -64,7 +64,7 @@ class Dashboard(Protocol):
 
 
 class Charts(Protocol):
-    """Series from Prometheus, or the reason why there are none."""
+    """Reads series from Prometheus, or says why there are none."""
 
     async def compare_many(self, refs: Collection[CanaryRef]) -> dict[str, Any]: ...
 
@@ -75,11 +75,11 @@ class Lister(Protocol):
     """Documents for the lists of the JSON API."""
 
     def canaries(self, is_selected: Callable[[Canary], bool]) -> AsyncIterator[dict[str, Any]]:
-        """By namespace and name."""
+        """Yields the documents of the selected canaries, ordered by namespace and name."""
         ...
 
     def rollbacks(self, selection: RollbackFilter) -> AsyncIterator[dict[str, Any]]:
-        """Newest first."""
+        """Yields the documents of the selected rollbacks, the newest first."""
         ...
 
 
@@ -96,7 +96,7 @@ class HealthStatus:
 
 
 class HealthChecker(Protocol):
-    """Reads only memory."""
+    """Reports the problems of the process. It reads only memory."""
 
     def check_health(self) -> HealthStatus: ...
 
@@ -116,7 +116,7 @@ class Queries:
     charts: Charts
     clock: system.Clock
     find_ref: Callable[[CanaryRef], CanaryRef]
-    """The service that a name in a request means."""
+    """Returns the service that a name in a request means."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -138,14 +138,16 @@ class ServerLimits:
     """Limits for each caller."""
 
     body: int = 1024 * 1024
-    """Bytes of an Alertmanager webhook. 1280 ordinary alerts fit in."""
+    """The most bytes in the body of an Alertmanager webhook. 1280 ordinary alerts fit in."""
     webhook_body: int = 64 * 1024
-    """Bytes of a Flagger webhook. Recorded ones have less than 1 KiB, but an event can quote a long error."""
+    """The most bytes in the body of a Flagger webhook. Recorded ones are below 1 KiB, but an event can quote a long
+    error."""
     body_seconds: float = 10.0
-    """Seconds for receiving the whole body."""
+    """The time limit in seconds for receiving the whole body."""
     keep_alive: float = 15.0
     """Idle seconds before a connection is closed. Flagger does not close its connections."""
     connections: int = 1000
-    """Connections of authenticated callers. Callers without valid credentials have half as many in addition."""
+    """The most connections of authenticated callers. Callers without valid credentials have half as many in
+    addition."""
     connections_per_address: int = 100
-    """Connections without valid credentials from one address."""
+    """The most connections without valid credentials from one address."""

@@ -17,15 +17,17 @@ from daemon.server.dependencies import HealthChecker, MetricsExporter, ServerDep
 from daemon.server.webhooks import Webhooks
 
 _CLOSED_WITHOUT_ANSWER = 444
-"""The status in the metric of requests, as nginx logs it."""
+"""The status that the metric of requests has for a connection that is closed without an answer, as nginx logs it."""
 _BACKLOG = 512
 _SHUTDOWN_SECONDS = 1.0
-"""Time for running requests when the server stops. All writes to the cluster have ended before, so only callers that do
-not finish sending are left."""
+"""The time that running requests get when the server stops.
+
+All writes to the cluster have ended before, so only callers that do not finish sending are left.
+"""
 _LINGER_SECONDS = 0.5
 """How long the rest of a refused body is read, so that its sender gets the response."""
 _MAX_HEADERS = 64
-"""Each header has at most 8 KiB."""
+"""The most headers in a request. Each header has at most 8 KiB."""
 
 
 class Server:
@@ -70,6 +72,7 @@ class Server:
         api = QueryApi(queries, self._dependencies.health, self._authorize)
         dashboard = DashboardServer(queries.dashboard, self._authorize, READ_ONLY)
         app.add_routes([*self._webhooks.routes(), *self._health.routes(), *api.routes(), *dashboard.routes()])
+
         self._runner = web.AppRunner(
             app,
             # Also the time limit for the headers of a request.
@@ -84,6 +87,7 @@ class Server:
             shutdown_timeout=_SHUTDOWN_SECONDS,
         )
         await self._runner.setup()
+
         self._listening = socket.create_server((self._host, self._port), backlog=_BACKLOG)
         self._listening.setblocking(False)
         self._connections.serve(self._listening, self._tls)
@@ -150,7 +154,8 @@ def _measure_requests(observer: protocols.Observer) -> Middleware:
 
 
 def _logger_without_headers(observer: protocols.Observer) -> logging.Logger:
-    """A logger for aiohttp. Its message about invalid HTTP quotes the headers, and with them credentials."""
+    """A logger for aiohttp that drops its message about invalid HTTP, which quotes the headers with their
+    credentials."""
 
     def filter_invalid_http(record: logging.LogRecord) -> bool:
         error = record.exc_info[1] if record.exc_info else None
@@ -165,7 +170,7 @@ def _logger_without_headers(observer: protocols.Observer) -> logging.Logger:
 
 
 class HealthEndpoints:
-    """``/healthz``, ``/readyz`` and ``/metrics``. These paths need no credentials."""
+    """The handlers of ``/healthz``, ``/readyz`` and ``/metrics``. These paths need no credentials."""
 
     def __init__(self, checker: HealthChecker, metrics: MetricsExporter) -> None:
         self._checker = checker

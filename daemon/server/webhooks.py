@@ -18,11 +18,11 @@ from daemon.server.connections import Connections
 from daemon.server.dependencies import ServerDependencies, ServerLimits
 
 MAX_GATE_ANSWER_BYTES = 1024
-"""Flagger writes the answer into an event."""
+"""The size limit for the answer of a gate, which Flagger writes into an event."""
 
 
 class Webhooks:
-    """The handlers. After ``close``, new webhooks get 503, and the sender repeats them."""
+    """The handlers of the webhooks. After ``close``, new webhooks get 503, and the sender repeats them."""
 
     def __init__(self, dependencies: ServerDependencies, limits: ServerLimits, connections: Connections) -> None:
         self._dependencies = dependencies
@@ -39,7 +39,7 @@ class Webhooks:
         self._closing = True
 
     async def handle_alerts(self, request: web.Request) -> web.Response:
-        """Answers Alertmanager. It repeats a webhook only after a 5xx status."""
+        """Handles a webhook of Alertmanager, which repeats a webhook only after a 5xx status."""
         received_at = self._dependencies.clock.now()
         if self._closing:
             return _error_response(503, "shutting down")
@@ -63,6 +63,7 @@ class Webhooks:
             # connection for each webhook and does not close it, so the response closes it.
             if self._closing and kind is not WebhookType.EVENT:
                 return _text_response(503, "shutting down")
+
             authenticator = self._dependencies.authenticators.flagger
             namespace = (
                 "" if authenticator.anonymous else authenticator.authenticate(request.headers.get("Authorization", ""))
@@ -75,6 +76,7 @@ class Webhooks:
                 response.force_close()
                 return response
             self._connections.mark_authenticated(request.transport, namespace or f"address {request.remote}")
+
             try:
                 webhook = parse_flagger_webhook(kind, await self._read_body(request, self._limits.webhook_body))
             except BadRequestError as problem:
@@ -85,6 +87,7 @@ class Webhooks:
                 return _text_response(
                     403, f"the credentials are for canaries in namespace {namespace}, not for {webhook.canary}"
                 )
+
             answer = await self._dependencies.gates.answer(webhook)
             status = 200 if answer.opened else 403
             return _text_response(status, f"{answer.decision.reason}: {answer.decision.detail}")
@@ -92,12 +95,15 @@ class Webhooks:
         return handle
 
     def _report_rejection(self, kind: WebhookType, request: web.Request, status: int, canary: CanaryRef | None) -> None:
-        """Only to the log and the metrics: anybody can name any canary. Its own silence shows a wrong password."""
+        """Reports a webhook with wrong credentials, but only to the log and the metrics: anybody can name any canary.
+
+        The canary's own silence shows a wrong password.
+        """
         rejected = RejectedWebhook(kind, canary, request.remote or "unknown", status)
         self._dependencies.observer.webhook_rejected(rejected)
 
     async def _read_body(self, request: web.Request, max_bytes: int) -> bytes:
-        """Raises the response 400, 408, 413 or 415."""
+        """Reads the body within the limits for its size and time. Raises the response 400, 408, 413 or 415."""
         encoding = _content_encoding(request)
         if encoding:
             problem = f"Content-Encoding: expected none, got {encoding[:32]!r}; send the body uncompressed"
@@ -123,7 +129,7 @@ class _FlaggerPayload(pydantic.BaseModel):
 
 
 def parse_flagger_webhook(kind: WebhookType, body: bytes) -> FlaggerWebhook:
-    """Raises BadRequestError."""
+    """Parses the body of a webhook of Flagger. Raises BadRequestError."""
     try:
         payload = _FlaggerPayload.model_validate_json(body)
     except pydantic.ValidationError as error:
@@ -196,7 +202,7 @@ def _error_response(status: int, problem: str) -> web.Response:
 
 
 def _text_response(status: int, text: str) -> web.Response:
-    """One line for Flagger. The response closes the connection."""
+    """Builds a response of one line for Flagger. The response closes the connection."""
     line = " ".join(text.split()).encode(errors="replace")[: MAX_GATE_ANSWER_BYTES - 1].decode(errors="ignore")
     response = web.Response(status=status, text=line + "\n")
     response.force_close()
