@@ -38,7 +38,7 @@ from daemon.util.errors import Conflict, ExternalError
 _LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warning": logging.WARNING, "error": logging.ERROR}
 _LIMIT_SECONDS = 60.0
 _MAX_LIMITED_LINES = 20
-"""Lines about invalid requests in ``_LIMIT_SECONDS``."""
+"""The most lines about invalid requests in ``_LIMIT_SECONDS``."""
 _DEBUG_WEBHOOKS = frozenset({WebhookType.EVENT, WebhookType.POST_ROLLOUT})
 _ROUTINE_GATE_REASONS = frozenset({Reason.NO_ROLLBACK, Reason.OPEN, Reason.SOAKING})
 _EXPECTED_REASONS = frozenset({
@@ -57,6 +57,7 @@ def configure(*, level: str, style: str) -> None:
     )
     if style == "json":
         renderer = structlog.processors.JSONRenderer()
+
     structlog.configure(
         processors=[
             structlog.contextvars.merge_contextvars,
@@ -69,6 +70,7 @@ def configure(*, level: str, style: str) -> None:
         logger_factory=structlog.WriteLoggerFactory(file=sys.stderr),
         cache_logger_on_first_use=True,
     )
+
     # Libraries use the standard logging module. Only their warnings are logged.
     logging.basicConfig(level=logging.WARNING, stream=sys.stderr, format="%(levelname)s %(name)s: %(message)s")
 
@@ -85,7 +87,7 @@ class _LineLimiter:
         self._suppressed = 0
 
     def allow(self, kind: str) -> int | None:
-        """The number of lines that were suppressed since the last one. None if this line must be suppressed, too."""
+        """Decides on a line. Returns None to suppress it, or else how many lines were suppressed since the last one."""
         now = asyncio.get_running_loop().time()
         if now >= self._period_end:
             self._period_end = now + _LIMIT_SECONDS
@@ -106,7 +108,7 @@ class Logs(Observer):
         self.log: Any = structlog.get_logger("pullback")
         self._invalid_requests = _LineLimiter()
         self._drifts: dict[CanaryRef, dict[str, int]] = {}
-        """By canary: the number of drift corrections of its rollback, by writer."""
+        """The number of drift corrections of each canary's rollback, by canary and then by writer."""
 
     @override
     def alert_evaluated(self, source: AlertSource, decision: Decision, canary: CanaryRef | None, alert: Alert) -> None:
@@ -326,7 +328,10 @@ class Logs(Observer):
     # Events of the daemon that are not about a canary
 
     def watch_changed(self, kind: str, namespace: str | None, state: str) -> None:
-        """No cluster has every kind of route and controller, so only a missing kind of Pullback is a warning."""
+        """Logs the new state of a watch.
+
+        No cluster has every kind of route and controller, so only a missing kind of Pullback is a warning.
+        """
         is_unused = state.startswith("absent") and ".pullback.dev/" not in kind
         log = self.log.info if state == "synced" or is_unused else self.log.warning
         log("watch.changed", kind=kind, namespace=namespace or "(all)", state=state)
@@ -345,7 +350,7 @@ class Logs(Observer):
         )
 
     def slack_connection_changed(self, channels: str, problem: str) -> None:
-        """``problem`` is empty if the connection for buttons is established."""
+        """Logs the state of the connection for Slack's buttons. ``problem`` is empty if it is established."""
         if problem:
             self.log.warning("slack.failed", channels=channels, problem=problem)
         else:
