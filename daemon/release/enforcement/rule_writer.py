@@ -34,7 +34,7 @@ class RuleWork:
 
     canary: Canary
     record: CanaryRevision | None = None
-    """That of the present revision."""
+    """The record of the present revision."""
     plan: RulePlan = dataclasses.field(default_factory=RulePlan)
     reopened: CanaryRevision | None = None
     restorable: tuple[Rollback, ...] = ()
@@ -47,7 +47,7 @@ class RuleWork:
 
     @property
     def permits(self) -> bool:
-        """Whether it gives something back, or forgets a copy. That needs a live read (invariant 17)."""
+        """Whether the work gives something back, or forgets a copy. That needs a live read (invariant 17)."""
         forgets = not self.plan.lowering and self.plan.copies != self.stored
         return bool(forgets or self.plan.raising or self.reopened or self.restorable)
 
@@ -62,7 +62,10 @@ class RuleWork:
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
 class RuleWriter:
-    """Each write takes time, in which a rollback can begin. So each step plans again from the store."""
+    """Lowers, closes and restores the rules of routes.
+
+    Each write takes time, in which a rollback can begin. So each step plans again from the store.
+    """
 
     store: Store
     snapshots: SnapshotBuilder
@@ -82,9 +85,11 @@ class RuleWriter:
         rollbacks = self.store.records(canary.ref)
         if not self._is_between_releases(canary):
             self._closed_by_promotion.pop(canary.ref, None)
+
         with_weights = tuple(record for record in records if any(copy.is_weights for copy in record.closed_rules))
         if limit.find(Cause.ROLLBACK) or any(rollback.is_active for rollback in rollbacks):
             return RuleWork(canary, outdated=with_weights)  # the rollback writes the routes itself
+
         workload = self.store.workload(canary)
         may_reach_canary = limit_plan.may_reach_canary(canary, limit, workload)
         restorable = find_restorable(canary, workload, rollbacks) if may_reach_canary else ()
@@ -92,6 +97,7 @@ class RuleWriter:
             restorable = ()  # one write gives back the opt-in rules and that weight
         if self.dry_run or not (limit.restrictions or any(record.closed_rules for record in records)):
             return RuleWork(canary, restorable=restorable)
+
         own_record = self.snapshots.template_record(canary)
         # Until Flagger notices a pod template, the record of the previous one stores the closed rules.
         record = own_record or (newest(records) if canary.webhook_types else find_current(records, canary))
@@ -99,6 +105,7 @@ class RuleWriter:
         routes = self._find_routes(canary, record, is_promoted=is_promoted)
         if own_record is None and canary.has_controller and not canary.is_held:
             routes = self._drop_weights_of_team(canary, routes)
+
         facts = RuleFacts(
             now=self.clock.now(),
             canary=canary,
@@ -112,6 +119,7 @@ class RuleWriter:
             is_taken_over=is_promoted or self.is_taken_over(canary),
             is_closed_for_weight=self._exceeds_by_backend(canary, limit, record),
         )
+
         reopened = limit_plan.find_reopened(canary, limit, workload, records)
         if reopened is not None and limit_plan.holds_weight(limit) and self._has_full_weight(canary, reopened):
             reopened = None
@@ -143,9 +151,10 @@ class RuleWriter:
         return restore(self._find_owed(canary, record)) != restore()
 
     def _find_routes(self, canary: Canary, record: CanaryRevision | None, *, is_promoted: bool) -> list[Route]:
-        """Before Pullback removes the pods, it also closes the routes of namespaces without consent, but only once.
+        """The routes to limit. Before Pullback removes the pods, it also closes the routes of namespaces without
+        consent, but only once.
 
-        A route with sessions no longer names the canary while it is closed. Its stored weights still belong to it.
+        A route with sessions does not name the canary while it is closed. Its stored weights still belong to it.
         """
         is_last_chance = is_promoted and not all(status.at_zero for status in self.snapshots.route_statuses(canary))
         reaching = self.store.routes(canary) if is_last_chance else self.store.own_routes(canary)
@@ -157,14 +166,16 @@ class RuleWriter:
         return [route for route in routes if route.ref not in closed or MANAGERS.keys().isdisjoint(route.writers[:1])]
 
     def _is_between_releases(self, canary: Canary) -> bool:
-        """From the promotion by a controller until the next revision has a ready pod."""
+        """Whether the canary is in the time from a promotion by its controller until the next revision has a ready
+        pod."""
         workload = self.store.workload(canary)
         is_promoted = canary.phase in {CanaryPhase.FINALISING, CanaryPhase.SUCCEEDED}
         lacks_pods = workload is not None and not workload.can_serve and not canary.is_held
         return canary.has_controller and (is_promoted or lacks_pods)
 
     def _drop_weights_of_team(self, canary: Canary, routes: Iterable[Route]) -> list[Route]:
-        """Only the record of the new revision can give such weights back, so they wait for it."""
+        """Leaves out the team's own routes that give the canary a weight. Only the record of the new revision can give
+        such weights back, so these routes wait for that record."""
         statuses = self.snapshots.route_statuses(canary)
         weighted = {status.ref for status in statuses if any(path.weighted and path.fraction for path in status.paths)}
         return [route for route in routes if route.controller_owner or route.ref not in weighted]
@@ -175,13 +186,14 @@ class RuleWriter:
         return self.plan(canary, self.find_limit(canary), can_store=can_store)
 
     async def lower(self, work: RuleWork, weight: float) -> None:
-        """``weight`` is the limit. Rules that need no copy do not wait for the record."""
+        """Lowers the rules to the limit ``weight``. Rules that need no copy do not wait for the record."""
         ref = work.canary.ref
         ready = work.find_ready(work.plan.lowering)
         forgets = any(copy not in work.plan.copies for copy in work.stored)
         if len(ready) == len(work.plan.lowering) and not (ready and work.record and (forgets or work.record.finish)):
             await self._write(work.canary, ready, weight)
             return
+
         await self._write(
             work.canary, [patch for patch in ready if not patch.originals and work.canary.has_controller], weight
         )
@@ -206,7 +218,7 @@ class RuleWriter:
         raise errors.Conflict(f"the routes of {work.canary.ref} have changed")
 
     async def _write(self, canary: Canary, patches: Iterable[RoutePatch], weight: float) -> None:
-        """A route that refuses its write does not keep the others open."""
+        """Writes all patches at the same time, so that a route that refuses its write does not keep the others open."""
         await write_all(*(self._write_route(canary, patch, weight) for patch in patches))
 
     async def _write_route(self, canary: Canary, patch: RoutePatch, weight: float) -> None:
@@ -238,7 +250,8 @@ class RuleWriter:
             await self.revisions.update(work.canary.ref, record.name, change)
 
     async def give_back(self, ref: CanaryRef) -> None:
-        """Takes one step. The change that it causes starts the next pass, with a new live read."""
+        """Takes one step toward giving the rules back to their owner. The change that the step causes starts the next
+        pass, with a new live read."""
         work = self._plan_again(ref)
         canary = work.canary
         if work.restorable:
@@ -255,11 +268,15 @@ class RuleWriter:
             await self.writer.restore(work.plan.raising, canary.backends)
 
     async def _restore(self, canary: Canary, rollback: Rollback) -> None:
-        """Skips routes that a controller has created, because the controller writes them for each revision."""
+        """Restores the rules that a rollback has changed, and notes that in its record.
+
+        Skips routes that a controller has created, because the controller writes them for each revision.
+        """
         managed = {route.ref for route in self.store.replaced_routes(rollback.originals) if route.controller_owner}
         originals = [original for original in rollback.originals if original.route not in managed]
         patches = self.snapshots.plan_restorations(canary, originals, limit_plan.list_deployed_full_weights(canary))
         await self.writer.restore(patches, canary.backends)
+
         names = ", ".join(str(patch.route) for patch in patches)
         text = (
             f"revision {canary.revision} has pods; {f'restored: {names}' if names else 'nothing was left to restore'}"
@@ -275,7 +292,8 @@ class RuleWriter:
 
 
 async def write_all(*writes: Awaitable[None]) -> None:
-    """No write waits for another, or ends with its error."""
+    """Runs the writes at the same time, and raises the first error afterward. No write waits for another, or ends with
+    the error of another."""
     for result in await asyncio.gather(*writes, return_exceptions=True):
         if isinstance(result, BaseException):
             raise result

@@ -30,16 +30,16 @@ from daemon.util.concurrency.ranks import Rank, ranked
 
 _CONFLICT_SECONDS = 0.2
 _REWRITE_SECONDS = 0.5
-"""Between two corrections, in case another client undoes each at once."""
+"""The pause between two corrections, in case another client undoes each at once."""
 _HOLD_SECONDS = 5.0
-"""Between two passes during a hold, which needs renewals and can end by time."""
+"""The pause between two passes during a hold, which needs renewals and can end by time."""
 _CATCH_UP_SECONDS = 1.0
 """The longest time that a weight above the limit stays while the task finds out which revision it belongs to."""
 _RECORD_POLL_SECONDS = 0.05
 
 
 class LimitTask(Task):
-    """Implements ``LeaderTask``. Without ``monitor``, no hold begins."""
+    """The ``LeaderTask`` that keeps each canary within its traffic limit. Without ``monitor``, no hold begins."""
 
     name = "hold"
 
@@ -86,10 +86,12 @@ class LimitTask(Task):
         canary = self._store.canary(ref)
         if canary is None or not self.concerns(ref):
             return None
+
         plan = self._plan(canary)
         if plan.enforcement.delays_first:
             leadership.check()
             await self._delay_pods(canary, plan.enforcement)
+
         rules = self._rules.plan(canary, plan.limit)
         is_read = plan.needs_live_read or (rules.permits and not rules.plan.lowering)
         if is_read:
@@ -97,6 +99,7 @@ class LimitTask(Task):
         is_correction = not plan.annotations  # the limit is stored already, so the owner has written since
         if rules.plan.lowering and self._has_deployed_weights(canary) and (is_correction or rules.record is None):
             await self._catch_up(ref)
+
         if (canary := self._store.canary(ref)) is None:
             return None
         leadership.check()
@@ -108,7 +111,8 @@ class LimitTask(Task):
         return _HOLD_SECONDS
 
     async def _delay_pods(self, canary: Canary, planned: Enforcement) -> None:
-        """Before all other work, because the pods of a frozen Rollout can be ready within a second.
+        """Delays the readiness of a Rollout's pods. This comes before all other work, because the pods of a frozen
+        Rollout can be ready within a second.
 
         If the API server refuses the delay, a pause must still stop the Rollout.
         """
@@ -124,9 +128,10 @@ class LimitTask(Task):
         return canary.is_by_pipeline and (self._store.workload(canary) is not None or canary.is_frozen)
 
     async def _catch_up(self, ref: CanaryRef) -> None:
-        """One deployment can write the next revision and its weight, and the watch of the routes can be first.
+        """Waits briefly until the cache has the present revision and its record.
 
-        The limit of the previous revision must not take that weight, and only the new record can give it back.
+        One deployment can write the next revision and its weight, and the watch of the routes can be first. The limit
+        of the previous revision must not take that weight, and only the new record can give it back.
         """
         with contextlib.suppress(errors.ExternalError, TimeoutError):
             async with asyncio.timeout(_CATCH_UP_SECONDS):
@@ -149,12 +154,15 @@ class LimitTask(Task):
         monitor = self._monitor if self._monitor is not None and self._monitor.acts_on(canary) else None
         if not canary.is_under_analysis or (monitor is None and canary.hold is None):
             return NextHold(None)
+
         rollbacks = self._store.revision_rollbacks(canary)
         if active := [one for one in rollbacks if one.is_active]:
             return NextHold(None if any(one.timeline.zeroed_at for one in active) else canary.current_hold)
+
         verdict = monitor.verdict(canary) if monitor is not None else CanaryVerdict(VerdictState.UNKNOWN)
         if verdict is None:
             return NextHold(canary.current_hold)
+
         lowered = revisions.find_owner_weights(self._store.revisions(canary.ref), canary)
         record = self._find_record(canary)
         facts = HoldFacts(
@@ -187,7 +195,8 @@ class LimitTask(Task):
     # -- the writes
 
     async def _apply(self, canary: Canary, plan: LimitPlan, *, is_read: bool) -> None:
-        """``is_read``: the plan follows from a live read, so it may give traffic back."""
+        """Makes the writes of the plan. ``is_read`` says that the plan follows from a live read, so it may give traffic
+        back."""
         rules = self._rules.plan(canary, plan.limit)
         await self._report_breach(canary)
         if canary.has_controller:
@@ -202,7 +211,8 @@ class LimitTask(Task):
             await asyncio.sleep(_REWRITE_SECONDS)
 
     async def _store_limit(self, canary: Canary, plan: LimitPlan) -> None:
-        """Only a write that can permit something needs a precondition (invariant 17)."""
+        """Writes the annotations of the plan, and restrains the controller. Only a write that can permit something
+        needs a precondition (invariant 17)."""
         only_restricts = plan.enforcement.lower_to == 0 and None not in plan.annotations.values()
         latest = canary
         with ranked(Rank.PROGRESS if plan.needs_live_read else Rank.TRAFFIC):
@@ -233,7 +243,10 @@ class LimitTask(Task):
             self._record(canary, EntryKind.ACTION, key, text)
 
     async def _report_breach(self, canary: Canary) -> None:
-        """Before the annotations that show it are removed. The entry of the timeline pages a person."""
+        """Adds an entry to the timeline if the release was promoted although it was held. The entry pages a person.
+
+        This must run before the annotations that show the breach are removed.
+        """
         stored = self._snapshots.limit(canary)
         record = self._snapshots.template_record(canary)
         text = limit_plan.describe_breach(canary, stored, is_taken_over=self._is_taken_over(canary))
@@ -256,7 +269,7 @@ class LimitTask(Task):
 
 
 async def _in_turn(first: Callable[[], Awaitable[None]], second: Callable[[], Awaitable[None]]) -> None:
-    """The second write follows also if the API server refuses the first."""
+    """Makes two writes, one after the other. The second follows also if the API server refuses the first."""
     try:
         await first()
     except errors.Rejected, errors.RateLimited:

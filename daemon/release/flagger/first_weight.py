@@ -34,14 +34,15 @@ def read_facts(
 
 
 async def write(writer: RouteWriter, canary: Canary, weight: float) -> None:
-    """Raises Conflict if a rollback or Flagger has just written a route."""
+    """Writes the weight into Flagger's routes. Raises Conflict if a rollback or Flagger has just written a route."""
     found = _list_flagger_routes(writer.store, canary)
     patches = filter(None, (routes.plan_weight(route, canary.backends, weight) for route in found))
     await writer.set_weight(canary, patches, weight, Rank.PROGRESS)
 
 
 def _list_flagger_routes(store: Store, canary: Canary) -> list[Route]:
-    """Flagger reads and writes only the object that it has created. With some providers, that has no owner."""
+    """The routes that Flagger reads and writes: only the object that it has created. With some providers, that object
+    has no owner."""
     own = store.own_routes(canary)
     created = [route for route in own if route.controller_owner]
     return created or [route for route in own if route.ref.name == canary.service]

@@ -8,7 +8,8 @@ from daemon.model.webhook_copy import WebhookCopy
 
 
 class FlaggerClient(Protocol):
-    """Each write raises Conflict if what it depends on has changed since ``canary`` was read."""
+    """Changes a ``Canary`` of Flagger. Each write raises Conflict if what it depends on has changed since ``canary``
+    was read."""
 
     async def suspend(self, canary: Canary, wanted: Suspension | None) -> Canary: ...
 

@@ -31,11 +31,12 @@ _ASK_INTERVAL = datetime.timedelta(seconds=5)
 _METRICS_SECONDS = 60.0
 """The default window of Flagger's metrics."""
 _MISSED_INTERVALS = 2
-"""Flagger has not accepted a rollback in this time, so it does not reach its webhook."""
+"""If Flagger has not accepted a rollback within this many of its intervals, it does not reach its webhook."""
 
 
 class RestTask(Task):
-    """Implements ``LeaderTask``, and the ``GateHandler`` of every replica."""
+    """The ``LeaderTask`` that suspends Flagger and lets it run again. It is also the ``GateHandler`` of every
+    replica."""
 
     name = "suspension"
 
@@ -54,10 +55,14 @@ class RestTask(Task):
         self._writer = RouteWriter(context.store, context.routes)
         self._next_questions: dict[CanaryRef, datetime.datetime] = {}
         self._lift_times: dict[CanaryRef, datetime.datetime] = {}
-        """After the first weight. A new leader lacks the time, and lifts the suspension at once."""
+        """When the suspension of each canary can end, after its first weight. A new leader lacks the time, and lifts
+        the suspension at once."""
 
     async def answer(self, hook: FlaggerWebhook) -> GateAnswer:
-        """Only the replica that Flagger asks knows that the team's webhooks have just passed for this checksum."""
+        """Answers a webhook of Flagger. After it has refused more traffic, it can also suspend Flagger.
+
+        Only the replica that Flagger asks knows that the team's webhooks have just passed for this checksum.
+        """
         answer = await self._gates.answer(hook)
         canary = self._store.canary(hook.canary)
         is_refusal = hook.type is WebhookType.CONFIRM_TRAFFIC_INCREASE and not (answer.opened or self._dry_run)
@@ -106,7 +111,8 @@ class RestTask(Task):
         return first_weight.read_facts(self._store, self._snapshots, canary, state, is_failure_due=is_due)
 
     async def _read_live(self, ref: CanaryRef) -> RestFacts:
-        """Before a write that gives traffic, or lets Flagger give it (invariant 17)."""
+        """Reads the facts after a live read. Each write that gives traffic, or lets Flagger give it, needs that
+        (invariant 17)."""
         await self._live.read(ref)
         if (canary := self._store.canary(ref)) is None:
             raise errors.Conflict(f"the canary {ref} has just been removed")
@@ -115,7 +121,10 @@ class RestTask(Task):
     # -- a rollback that Flagger does not ask for
 
     async def _tell(self, facts: RestFacts, leadership: Leadership) -> None:
-        """Flagger fails a release with too many failed checks. Git has no status, so no tool undoes this write."""
+        """Tells Flagger to fail the release, or takes that back, through the count of failed checks in the status.
+
+        Flagger fails a release with too many failed checks. Git has no status, so no tool undoes this write.
+        """
         if self._must_fail(facts) == facts.canary.is_told_to_fail or not rest.is_running(facts.canary):
             return
         facts = await self._read_live(facts.canary.ref)
@@ -139,6 +148,7 @@ class RestTask(Task):
         if canary.is_resting and canary.suspension is not None and self._plan_suspension(facts) is None:
             facts = await self._read_live(ref)  # a new leader's cache can lack a freeze
             canary = facts.canary
+
         wanted = self._plan_suspension(facts)
         if wanted != canary.suspension:
             leadership.check()
@@ -155,7 +165,7 @@ class RestTask(Task):
                 await first_weight.write(self._writer, facts.canary, weight)
 
     def _plan_suspension(self, facts: RestFacts) -> Suspension | None:
-        """In a dry run, only people restrict a release."""
+        """The suspension that the ``Canary`` needs, or None. In a dry run, only people restrict a release."""
         return None if self._dry_run and not rest.is_stopped_by_freeze(facts) else rest.plan_suspension(facts)
 
     def _find_frozen_weight(self, facts: RestFacts) -> float | None:
@@ -180,10 +190,12 @@ class RestTask(Task):
             if now >= self._lift_times.get(canary.ref, now):
                 await self._lift(canary, leadership)
             return
+
         if rest.must_wait(facts):
             return
         if canary.first_weight is not None and can_hold(canary) and not await self._is_gate_open(canary):
             return
+
         facts = await self._read_live(canary.ref)
         if facts.canary.release != canary.release or not rest.awaits_gate(facts):
             return
@@ -196,7 +208,11 @@ class RestTask(Task):
             await self._lift(facts.canary, leadership)
 
     async def _is_gate_open(self, canary: Canary) -> bool:
-        """Each change of the canary starts a pass, and each answer changes its record. So questions keep a distance."""
+        """Asks the gate in Flagger's place, at most once in ``_ASK_INTERVAL``. Until the next question, the gate counts
+        as closed.
+
+        Questions keep a distance, because each change of the canary starts a pass, and each answer changes its record.
+        """
         now = self._clock.now()
         if now < self._next_questions.get(canary.ref, now):
             return False
@@ -223,7 +239,7 @@ class RestTask(Task):
 def _find_lead(canary: Canary) -> datetime.timedelta:
     """How long the first weight serves before Flagger runs again.
 
-    Its next pass can come at once, and counts a metric without requests as a failed check. A team's own rollback
+    Flagger's next pass can come at once, and counts a metric without requests as a failed check. A team's own rollback
     webhook must not wait for that time.
     """
     seconds = 0.0 if canary.has_team_webhook(WebhookType.ROLLBACK) else min(read_interval(canary), _METRICS_SECONDS)

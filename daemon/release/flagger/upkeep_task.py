@@ -1,4 +1,4 @@
-"""Makes the writes of ``policy.upkeep``."""
+"""Keeps Pullback's webhooks in a ``Canary``, with the writes that ``policy.upkeep`` plans."""
 
 from collections.abc import Awaitable, Callable
 
@@ -15,7 +15,8 @@ _CONFLICT_SECONDS = 0.2
 
 
 class UpkeepTask(Task):
-    """Implements ``LeaderTask``. ``report`` tells people that a tool keeps removing the webhooks."""
+    """The ``LeaderTask`` that stores a copy of the webhooks, and restores them from it. ``report`` tells people that a
+    tool keeps removing the webhooks."""
 
     name = "webhooks"
 

@@ -12,7 +12,7 @@ from daemon.rollback.snapshot import SnapshotBuilder
 
 
 class Entries(NamedTuple):
-    """By the name of the canary."""
+    """The passages and shares to store in a ``Freeze``, by the name of the canary."""
 
     passages: dict[str, Passage]
     shares: dict[str, Share]
@@ -21,7 +21,8 @@ class Entries(NamedTuple):
 def find_missing(
     store: Store, snapshots: SnapshotBuilder, freeze: Freeze, canaries: Iterable[Canary], now: datetime.datetime | None
 ) -> Entries:
-    """Without ``now``, the caller has just begun the freeze, so the cache shows its start."""
+    """The entries that the freeze lacks for these canaries. Without ``now``, the caller has just begun the freeze, so
+    the cache shows its start."""
     entries = Entries({}, {})
     for canary in (canary for canary in canaries if not canary.is_drill):
         facts = store.read_freeze_facts(freeze, canary)

@@ -18,7 +18,8 @@ _CONFLICT_SECONDS = 0.2
 
 
 class FreezeTask(Task):
-    """Implements ``LeaderTask``. A canary without a name stands for the whole namespace."""
+    """The ``LeaderTask`` that adds the missing entries to a ``Freeze``. A canary without a name stands for the whole
+    namespace."""
 
     name = "freeze"
 

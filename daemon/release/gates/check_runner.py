@@ -20,18 +20,20 @@ from daemon.util.concurrency.turns import Turns
 from daemon.util.parsing.formats import describe_duration
 
 _CONCURRENCY = 32
-"""Checks that run at the same time, for all canaries."""
+"""How many checks can run at the same time, for all canaries."""
 _MAX_OF_NAMESPACE = _CONCURRENCY // 4
-"""Of these, for the canaries of one namespace. Its users decide how long its Services and registries take to answer."""
+"""How many checks can run at the same time for the canaries of one namespace. The users of a namespace decide how long
+its Services and registries take to answer."""
 _LONG_CHECK_SECONDS = 90.0
-"""Checks with a longer timeout mostly wait, so they do not count for ``_CONCURRENCY``."""
+"""A check with a longer timeout than this mostly waits, so it does not count for ``_CONCURRENCY``."""
 _MAX_LATE_RESULT_AGE = 600.0
 """Seconds for which a result that came after its webhook was answered is kept for the next webhook."""
 _MAX_RESULTS = 100_000
-"""The oldest results are removed first."""
+"""How many results the runner remembers. The oldest are removed first."""
 
 type Key = tuple[CanaryRef, str, str]
-"""Canary, check and scope: pod template and attempt, and for a success criterion also the gate and the weight."""
+"""Identifies a result by canary, check and scope. The scope is the pod template and the attempt, and for a success
+criterion also the gate and the weight."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -47,14 +49,17 @@ class _Entry:
     began: datetime.datetime | None = None
     task: asyncio.Task[None] | None = None
     missed: bool = False
-    """A webhook was answered without the result of the current run."""
+    """Whether a webhook was answered without the result of the current run."""
     late: bool = False
-    """The result is of such a run, and no webhook has used it yet."""
+    """Whether the result came after its webhook was answered, and no webhook has used it yet."""
     failing_since: float | None = None
     """Time of the event loop of the first failure after the last success."""
 
     def count_once(self, result: CheckResult, now: float) -> CheckResult:
-        """One burst of errors fails every run whose window contains it. Only the first of them counts as failed."""
+        """Returns the result as it counts: a failure within the window of the first failure becomes undecided.
+
+        One burst of errors fails every run whose window contains it. Only the first of them counts as failed.
+        """
         if result.state is CheckState.PASSED:
             self.failing_since = None
         elif result.state is CheckState.FAILED:
@@ -75,7 +80,7 @@ class CheckTiming:
 
 
 class CheckRunner:
-    """Never runs a check twice at the same time."""
+    """Runs checks in the background, and remembers their results. It never runs a check twice at the same time."""
 
     def __init__(
         self,
@@ -146,7 +151,7 @@ class CheckRunner:
         return self._status(name, entry)
 
     def known_results(self, gate: str, names: Sequence[str], target: CheckTarget) -> tuple[CheckStatus, ...]:
-        """Runs no check."""
+        """The results that the runner already has for these checks. Runs no check."""
         return tuple(self._status(name, self._get_entry(gate, name, target)) for name in names)
 
     async def stop(self) -> None:

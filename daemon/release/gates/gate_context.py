@@ -50,19 +50,19 @@ class GateLimits:
     """Settings of the gates. Times are in seconds."""
 
     profiles: Mapping[str, GateProfile]
-    """By name. One is called ``default``."""
+    """The profiles by name. One is called ``default``."""
     response_timeout: float = 0.8
     pre_rollout_timeout: float = 5.0
     max_result_age: float = 10.0
-    """A traffic increase needs a result of each success criterion that is not older."""
+    """A traffic increase needs a result of each success criterion that is not older than this."""
     clock_tolerance: float = 5.0
     dry_run: bool = False
     are_assumed: bool = False
-    """A command cannot read the settings of the daemon, so these are only the defaults."""
+    """Whether these settings are only the defaults, because a command cannot read those of the daemon."""
     propagation: float = 0.0
     """The time in which the proxies apply a route."""
     keeps_pods: bool = False
-    """Pullback does not remove the canary's pods, not even in an outage."""
+    """Whether Pullback leaves the canary its pods, even in an outage."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ class GateResults:
 
 
 class GateContext:
-    """Reads only memory."""
+    """Collects the facts about a canary that the gates need. It reads only memory."""
 
     def __init__(
         self,
@@ -99,7 +99,8 @@ class GateContext:
     def build_snapshot(
         self, webhook_type: WebhookType, canary: Canary, results: GateResults, *, ours: bool
     ) -> GateSnapshot:
-        """``ours``: whether the webhook is about the revision that the store has."""
+        """Collects what the rules of a gate decide from. ``ours`` says whether the webhook is about the revision that
+        the store has."""
         return GateSnapshot(
             now=self._clock.now(),
             canary=canary,
@@ -132,7 +133,8 @@ class GateContext:
         return sorted(owed, key=ACCEPTANCE_GATES.index)
 
     def _find_unpassed(self, canary: Canary) -> set[str]:
-        """The traffic limit stops a template that Flagger has not noticed."""
+        """The first checks that the revision has not passed. Empty for a template that Flagger has not noticed, because
+        the traffic limit stops that one."""
         profile = self.profile(canary)
         record = self.record(canary)
         is_replaced = revisions.is_template_replaced(record, self._store.workload(canary))
@@ -148,7 +150,8 @@ class GateContext:
         return self._cache is None or self._cache.are_all_kinds_current(canary.ref.namespace, canary.workload_namespace)
 
     def snapshot_of_rollback(self, state: ReconcileState) -> CanarySnapshot:
-        """It has the present routes. ``state`` lacks them while a pass waits for a slow record."""
+        """A snapshot of the canary with its present routes. ``state`` lacks them while a pass waits for a slow
+        record."""
         return self._snapshots.build(state.ref, state)
 
     def _is_unreached(self, canary: Canary) -> bool:
@@ -172,7 +175,7 @@ class GateContext:
         return revisions.find_current(records, canary)
 
     def profile(self, canary: Canary) -> GateProfile | None:
-        """``None`` if the canary names an unknown profile.
+        """The gate profile of the canary. ``None`` if the canary names an unknown one.
 
         A pipeline and a Rollout have their own pauses, so the default soak times and approval do not apply to them.
         """
@@ -181,11 +184,12 @@ class GateContext:
         return (profile.chosen or profile) if profile is not None and has_own_pauses else profile
 
     def weight(self, canary: Canary) -> float | None:
-        """Percent. ``None`` if it is unknown."""
+        """The weight of the canary in percent. ``None`` if it is unknown."""
         return self._snapshots.weight(canary)
 
     def is_asked(self, canary: Canary, gate: WebhookType) -> bool:
-        """Otherwise, the gate's soak time or approval does not delay the release, so no text may announce it."""
+        """Whether the release asks this gate. If it does not, the gate's soak time or approval does not delay the
+        release, so no text may announce it."""
         traits = controller_of(canary).traits
         if not traits.polls_gates or gate in canary.webhook_types | canary.hold_webhook_types:
             return traits.uses_gates
@@ -221,10 +225,12 @@ class GateContext:
         template, images = _revision_template(record, workload)
         if not template:
             return None
+
         weight = self._snapshots.weight(canary) or 0.0
         window = _WINDOW_SECONDS
         if webhook_type in INCREASES and profile is not None:
             window = gate_rules.criteria_window(profile, record, weight, self._clock.now())
+
         if webhook_type is WebhookType.CONFIRM_ROLLOUT:
             # Flagger's status still has the previous revision.
             canary = dataclasses.replace(canary, revision=record.revision if record is not None else "")
@@ -247,7 +253,7 @@ class GateContext:
         return self._clock.now()
 
     def find_silence(self, canary: Canary) -> WebhookSilence | None:
-        """``None`` while Flagger reaches the gates."""
+        """The evidence that Flagger does not reach the gates. ``None`` while it does."""
         workloads = self._store.workloads(canary.workload_namespace)
         return find_silence(canary, workloads, self._store.revisions(canary.ref), self._clock.now())
 
@@ -266,10 +272,12 @@ class GateContext:
             return ()
         latest = self._check_runner.known_results(webhook_type, names, target) if self._check_runner else ()
         by_name = {one.name: one for one in latest}
+
         record = self.record(target.canary, webhook_type)
         # Nobody calls the gates of an increase for a pipeline. The leader runs its success criteria at intervals.
         gate = WebhookType.ROLLOUT if webhook_type in INCREASES and target.canary.is_by_pipeline else webhook_type
         recorded = {one.name: one for one in (record.checks if record is not None else ()) if one.gate == gate}
+
         found = []
         for name in names:
             status = by_name.get(name)

@@ -99,7 +99,8 @@ class GateService:
         self._limits = limits
 
     async def answer(self, hook: FlaggerWebhook) -> GateAnswer:
-        """Answers within the timeouts of ``GateLimits``, and a few calls of the API server if a gate opens."""
+        """Answers a webhook of Flagger. That takes at most the timeouts of ``GateLimits``, and a few calls of the API
+        server if a gate opens."""
         canary = self._store.canary(hook.canary)
         if canary is None:
             answer = _DRY_RUN if self._limits.dry_run and hook.type in _RULES else _answer_without_canary(hook)
@@ -136,7 +137,8 @@ class GateService:
         return self._preview(webhook_type, canary, ours=True)
 
     def _only_observes(self, canary: Canary) -> bool:
-        """A dry run holds no release. A pause, a rollback or a revert that a person has requested still applies."""
+        """Whether the gates only observe this canary, because a dry run holds no release. A pause, a rollback or a
+        revert that a person has requested still applies."""
         if not self._limits.dry_run or canary.is_paused or canary.analysis_skipped is not None:
             return False
         return self.context.active_rollback(canary) is None
@@ -171,6 +173,7 @@ class GateService:
             return await self._permit(canary, functools.partial(self._answer_hold, hook.type))
         if self._only_observes(canary):
             return _DRY_RUN
+
         if hook.type is WebhookType.CONFIRM_ROLLOUT or (ours and canary.phase in _ANALYSIS_PHASES):
             # At confirm-rollout, Flagger's status and its checksum can still be those of the previous revision.
             answer = await self._evaluate(hook.type, canary)
@@ -188,12 +191,16 @@ class GateService:
         return gate_rules.hold_only(self.context.build_snapshot(webhook_type, canary, GateResults(), ours=True))
 
     async def _start_first_checks(self, canary: Canary) -> None:
-        """In an analysis by iterations, Flagger asks only for a rollback until it promotes. That answer never waits."""
+        """Starts the first checks of a release when Flagger asks for a rollback. The answer never waits for them.
+
+        In an analysis by iterations, Flagger asks only for a rollback until it promotes.
+        """
         if asks_for_checks(canary) and not self._limits.dry_run:
             await self._ask_owed_gates(WebhookType.ROLLBACK, canary, timeout=0)
 
     async def _ask_owed_gates(self, webhook_type: WebhookType, canary: Canary, *, timeout: float) -> GateAnswer | None:
-        """The answer of the first one that is closed."""
+        """Asks the earlier gates that must open before this one. Returns the answer of the first that is closed, or
+        None."""
         for gate in self.context.find_owed_gates(webhook_type, canary):
             answer = await self._ask_within(gate, canary, timeout)
             if not answer.opened:
@@ -210,7 +217,7 @@ class GateService:
         return await self._ask_within(webhook_type, canary, timeout)
 
     async def _ask_within(self, webhook_type: WebhookType, canary: Canary, timeout: float) -> GateAnswer:
-        """``timeout``: seconds to wait for checks."""
+        """Runs the checks of the gate, waits for them up to ``timeout`` seconds, and returns the gate's answer."""
         results = await self._run_checks(webhook_type, canary, timeout)
         # A rollback can have started while the checks ran.
         canary = self._store.canary(canary.ref) or canary
@@ -232,10 +239,12 @@ class GateService:
         not_run = tuple(CheckStatus(name, _UNKNOWN_WORKLOAD if target is None else None, None) for name in names)
         if profile is None or target is None or self._check_runner is None:
             return GateResults(not_run)
+
         # The load starts even if no check runs. A later call reads its result.
         load = None
         if _needs_load(webhook_type, profile, target):
             load = self._check_runner.start_load(webhook_type, profile.load, target)
+
         if not names or self._is_soaking(webhook_type, canary):
             # Not "passed": the soak time can be over when the answer is evaluated.
             return GateResults(not_run, load)
@@ -258,7 +267,8 @@ class GateService:
         )
 
     async def _permit(self, canary: Canary, decide: Callable[[Canary], GateAnswer]) -> GateAnswer:
-        """The cache can close a gate. It opens only if a live read gives the same answer (invariant 17)."""
+        """Returns the answer of ``decide``. The cache can close a gate, but the gate opens only if a live read gives
+        the same answer (invariant 17)."""
         answer = decide(canary)
         weight = self.context.weight(canary)
         if not answer.opened or answer is _DRY_RUN:
@@ -304,10 +314,12 @@ class GateService:
             return closed_as_unknown(
                 f"checksum {hook.checksum or '(none)'} is not that of revision {canary.revision} ({canary.checksum})"
             )
+
         refusal = self.context.check_stable_ready(canary)
         if refusal is not None:
             # Flagger would send all requests to the primary. It treats one with 0 replicas as ready.
             return closed_gate(refusal.verdict, refusal.reason, refusal.detail)
+
         state = self._states.get_or_create(canary.ref)
         request = state.request
         has_outage = revisions.has_outage(revisions.find_current(self._store.revisions(canary.ref), canary))

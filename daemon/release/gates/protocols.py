@@ -20,7 +20,8 @@ class Check(Protocol):
         ...
 
     async def run(self, target: CheckTarget) -> CheckResult:
-        """Raises ExternalError if there is no result. This does not count as a failure of the canary."""
+        """Runs the check once. Raises ExternalError if there is no result, which does not count as a failure of the
+        canary."""
         ...
 
 

@@ -15,17 +15,17 @@ from daemon.release.history.policy import comparison
 from daemon.rollback.context import Task, TaskContext
 
 type Totals = tuple[RequestCounters, RequestCounters]
-"""Of the canary and of stable."""
+"""The request counters of the canary and of stable."""
 
 _WRITES_PER_SECOND = 2.0
-"""For all running releases together."""
+"""The highest rate of regular writes, for all running releases together."""
 _PERIODS_PER_WRITE = 5
 _BAKE_WRITE_SECONDS = 30.0
 
 
 @dataclasses.dataclass(slots=True)
 class _Recording:
-    """Times are seconds since 1970."""
+    """What the task has counted for one revision. Times are seconds since 1970."""
 
     record: CanaryRevision
     earlier: StoredComparison
@@ -36,11 +36,12 @@ class _Recording:
     sampled_at: int
     written_at: float
     is_bake: bool = False
-    """It only extends the charts. The rows stay those of the analysis."""
+    """Whether this is the recording of a bake, which only extends the charts. The rows stay those of the analysis."""
     has_ended: bool = False
 
     def sample(self, totals: Totals, now: float, *, has_traffic: bool) -> None:
-        """While requests flow, equal totals mean that the pods were not read again, so the period goes on."""
+        """Adds a period with the requests since the last sample. While requests flow, equal totals mean that the pods
+        were not read again, so the period goes on."""
         new, old = (
             comparison.count(one).add(comparison.count(last), -1) for one, last in zip(totals, self.last, strict=True)
         )
@@ -59,7 +60,8 @@ class _Recording:
 
 
 class ComparisonTask(Task):
-    """Implements ``LeaderTask``. ``read_totals`` returns None for a canary that is not measured."""
+    """The ``LeaderTask`` that stores the comparison of canary and stable in the revision's record. ``read_totals``
+    returns None for a canary that is not measured."""
 
     name = "comparison"
 
@@ -79,6 +81,7 @@ class ComparisonTask(Task):
         if leadership is not self._leadership:
             self._leadership = leadership
             self._recordings = {}
+
         canary = self._store.canary(ref)
         now = self._clock.now().timestamp()
         record = find_current(self._store.revisions(ref), canary) if canary is not None else None
@@ -89,11 +92,13 @@ class ComparisonTask(Task):
             self._recordings[ref] = _begin(record, totals, now)
             self._recordings[ref].is_bake = canary is not None and self._is_baking(canary)
         recording = self._recordings[ref]
+
         # People who are paged look at these figures.
         page = bake_failures.find_open(self._store.records(ref), self._store.revisions(ref), self._clock.now())
         usual = _BAKE_WRITE_SECONDS if recording.is_bake and page is None else WRITE_SECONDS
         interval = max(usual, len(self._recordings) / _WRITES_PER_SECOND)
         step = interval / _PERIODS_PER_WRITE
+
         is_over = True
         if (
             canary
@@ -108,6 +113,7 @@ class ComparisonTask(Task):
             if (is_over and not is_in_bake) or (not is_over and now - recording.sampled_at >= step):
                 has_traffic = recording.is_bake or not record.weights or record.weights[-1].weight > 0
                 recording.sample(totals, now, has_traffic=has_traffic)
+
         left = recording.written_at + (WRITE_SECONDS if is_over else interval) - now
         if left > 0:
             return min(left, step)
@@ -126,7 +132,8 @@ class ComparisonTask(Task):
             await self._revision_updater.update(ref, name, lambda record: dataclasses.replace(record, comparison=text))
 
     def _is_baking(self, canary: Canary) -> bool:
-        """Flagger's promotion counts too, because a page can come before its end."""
+        """Whether the release is in its bake. Flagger's promotion counts too, because a page can come before its
+        end."""
         record = None if canary.is_under_analysis else find_current(self._store.revisions(canary.ref), canary)
         memory = read_verdict(record).memory
         return bool(memory.baselines if canary.phase in PRIMARY_CHANGING else memory.bake_ends_at)
@@ -147,6 +154,7 @@ def _begin(record: CanaryRevision, totals: Totals, now: float) -> _Recording:
             sampled_at=round(now),
             written_at=now,
         )
+
     nothing = NO_COUNTERS, NO_COUNTERS
     raised_at = next((one.since.timestamp() for one in record.weights if one.weight), now)
     since = math.floor(max(raised_at, now - WRITE_SECONDS))

@@ -58,28 +58,30 @@ from daemon.util.parsing import formats
 _BATCH_SECONDS = 0.02
 """Changes within this time are written together."""
 _RECHECK_SECONDS = 2.0
-"""While entries wait for their record. A change of the canary ends the wait."""
+"""The pause between two attempts while entries wait for their record. A change of the canary ends the wait."""
 _COUNT_INTERVAL_SECONDS = 60.0
-"""Between two writes that only increase the count of a repeated entry."""
+"""The shortest time between two writes that only increase the count of a repeated entry."""
 _BACKOFF_INITIAL_SECONDS = 0.2
 _BACKOFF_MAX_SECONDS = 30.0
 _CONCURRENCY = 16
-"""Simultaneous writes for all canaries. More could delay the writes of a rollback (invariant 2)."""
+"""The most simultaneous writes for all canaries. More could delay the writes of a rollback (invariant 2)."""
 _MAX_WAIT_FOR_RECORD = datetime.timedelta(seconds=60)
-"""Flagger can send webhooks about a revision before its status shows the revision."""
+"""How long an entry waits for its record. Flagger can send webhooks about a revision before its status shows the
+revision."""
 _MAX_ROUNDS = 20
-"""Writes without a pause for one canary, conflicts included."""
+"""The most writes for one canary without a pause, conflicts included."""
 _STOP_SECONDS = 1.0
 
 CURRENT_REVISION = ""
-"""Instead of a pod template: the revision that is analysed now."""
+"""Takes the place of a pod template's hash, and stands for the revision that is being analyzed."""
 
 type _End = tuple[str, RevisionPhase]
 """The name of a record, and the phase in which its release ends."""
 
 
 class RevisionRecorder:
-    """Runs one task for each canary that has something to record."""
+    """Keeps the ``CanaryRevision`` objects up to date. It runs one task for each canary that has something to
+    record."""
 
     def __init__(
         self,
@@ -104,14 +106,15 @@ class RevisionRecorder:
         self._clock = clock
         self._random_source = random_source
         self._pending: defaultdict[CanaryRef, dict[str, PendingEntries]] = defaultdict(dict)
-        """By pod template, or ``CURRENT_REVISION``."""
+        """The unwritten entries of each canary, by pod template or ``CURRENT_REVISION``."""
         self._tasks: dict[CanaryRef, tuple[asyncio.Task[None], asyncio.Event]] = {}
         self._slots = asyncio.Semaphore(_CONCURRENCY)
         self._written_at: dict[CanaryRef, float] = {}
         self._stopping = False
 
     def enqueue(self, ref: CanaryRef) -> None:
-        """Called when the canary, or an object that it uses, has changed."""
+        """Starts or wakes the task of a canary that has something to record. Called when the canary, or an object that
+        it uses, has changed."""
         if self._stopping or not self._cache.has_synced or not self._has_work(ref):
             return
         running = self._tasks.get(ref)
@@ -123,7 +126,7 @@ class RevisionRecorder:
         self._tasks[ref] = (task, wakeup)
 
     def add_entries(self, ref: CanaryRef, template: str, entries: PendingEntries) -> None:
-        """Adds to the record of the revision with this pod template, or to ``CURRENT_REVISION``."""
+        """Queues entries for the record of the revision with this pod template, or for ``CURRENT_REVISION``."""
         if (canary := self._store.canary(ref)) is None:
             return
         # The write can be a minute later. An open gate of this revision must not reach the record of the next one.
@@ -134,7 +137,7 @@ class RevisionRecorder:
         self.enqueue(ref)
 
     async def stop(self) -> None:
-        """Tries once to write what is pending."""
+        """Stops the recorder, after one attempt to write what is pending."""
         self._stopping = True
         tasks = [task for task, _ in self._tasks.values()]
         for _, wakeup in self._tasks.values():
@@ -164,7 +167,8 @@ class RevisionRecorder:
     def _list_concerned(
         self, records: tuple[CanaryRevision, ...], observation: RevisionObservation
     ) -> tuple[CanaryRevision, ...]:
-        """An earlier release changes only if its version returns, or if an event is about it."""
+        """The records that can change. That of an earlier release changes only if its version returns, or if an event
+        is about it."""
         canary = observation.canary
         deployment = observation.deployment
         workloads = filter(None, (observation.workload, deployment and deployment.workload))
@@ -190,6 +194,7 @@ class RevisionRecorder:
         workload = self._store.workload(canary)
         stable = self._store.stable_workload(canary)
         has_primary = controller_of(canary).traits.copies_to_stable
+
         observation = RevisionObservation(
             now=self._clock.now(),
             canary=canary,
@@ -263,7 +268,7 @@ class RevisionRecorder:
                 self._written_at.pop(ref, None)
 
     async def _write(self, ref: CanaryRef, *, skip_counts: bool) -> bool:
-        """Returns True if something is left for later."""
+        """Writes what is due in the records of the canary. Returns True if something is left for later."""
         confirmed: set[_End] = set()
         for _ in range(_MAX_ROUNDS):
             await self._store.wait_in_background(ref)
@@ -282,7 +287,8 @@ class RevisionRecorder:
         raise errors.Conflict(f"the records of {ref} changed during each of {_MAX_ROUNDS} writes")
 
     async def _write_one(self, canary: Canary, confirmed: set[_End], *, skip_counts: bool) -> bool | None:
-        """Makes at most one read or write, and then returns ``None``. Otherwise, whether something is left for later.
+        """Makes at most one read or write, and then returns ``None``. If none is due, returns whether something is left
+        for later.
 
         ``confirmed`` collects the ends that a live read has followed.
         """
@@ -295,6 +301,7 @@ class RevisionRecorder:
         if new is not None:
             await self._store.put_answer(self._revisions.create(new))
             return None
+
         concerned = self._list_concerned(records, observation)
         current = find_current(records, canary)
         if summary := next((record for record in concerned if record.is_summary), None):
@@ -304,15 +311,18 @@ class RevisionRecorder:
             await self._read_live(ref)
             confirmed |= ends
             return None
+
         for record in _order_writes(concerned, canary):
             if await self._update(record, records, observation, is_current=record is current, skip_counts=skip_counts):
                 return None
+
         if any(annotations.is_advance_outdated(record, canary) for record in concerned):
             await self._store.put_answer(self._canaries.remove_advance_request(canary))
             return None
         if any(annotations.is_advance_for_revision(record, canary) for record in concerned):
             await self._store.put_answer(self._canaries.bind_advance_request(canary))
             return None
+
         self._drop_entries_without_record(ref, observation)
         return bool(self._pending.get(ref))
 
@@ -325,12 +335,14 @@ class RevisionRecorder:
         is_current: bool,
         skip_counts: bool,
     ) -> bool:
-        """Returns whether the record was written. Entries that are not written stay pending."""
+        """Writes the pending entries and the observed state into the record. Returns whether the record was written.
+        Entries that are not written stay pending."""
         ref = record.canary
         templates = (record.template_hash, CURRENT_REVISION) if is_current else (record.template_hash,)
         pending = {one: self._pending.get(ref, {}).pop(one, PendingEntries()) for one in templates}
         entries = timeline.merge_pending(pending[record.template_hash], pending.get(CURRENT_REVISION, PendingEntries()))
         after = revision_updates.update_record(record, records, observation, entries)
+
         written = False
         try:
             if after == record:
@@ -380,7 +392,8 @@ def _list_ends(
 
 
 def _order_writes(records: tuple[CanaryRevision, ...], canary: Canary) -> tuple[CanaryRevision, ...]:
-    """A revision that returns starts its attempt before the record of the replaced one ends.
+    """Orders the records for their writes, so that a revision that returns starts its attempt before the record of the
+    replaced one ends.
 
     Without a controller, only the newest record still describes the canary once a promotion has removed it from the
     routes. If that record were superseded, Pullback would lose the canary, and never record the promotion.
@@ -393,7 +406,7 @@ def _order_writes(records: tuple[CanaryRevision, ...], canary: Canary) -> tuple[
 # -- events of this replica as timeline entries
 
 _REPEATED_REASONS = frozenset({Reason.NO_ROLLBACK, Reason.RECORDED})
-"""Flagger gets these answers at every interval."""
+"""The reasons of the answers that Flagger gets at every interval."""
 
 _FLAGGER_NO_ROLLBACK = "not signaling a rollback"
 """End of the event that Flagger sends at every interval when the rollback webhook is answered with 403."""
@@ -416,7 +429,7 @@ _PHASES = {
 
 
 class TimelineObserver(Observer):
-    """Writes alerts, gate answers, checks, rollback phases and drift corrections."""
+    """Adds alerts, gate answers, checks, rollback phases and drift corrections to the timeline of a revision."""
 
     def __init__(self, *, store: Store, clock: system.Clock, revision_recorder: RevisionRecorder) -> None:
         self._store = store
@@ -431,6 +444,7 @@ class TimelineObserver(Observer):
             if message and not message.endswith(_FLAGGER_NO_ROLLBACK):
                 self._add_entry(hook.canary, TimelineEntry(now, EntryKind.FLAGGER, message, message))
             return
+
         code = 200 if opened else 403
         text = f"{hook.type} answered {code} {decision.reason}" + (f": {decision.detail}" if decision.detail else "")
         if decision.reason is Reason.RECORDED:
@@ -439,6 +453,7 @@ class TimelineObserver(Observer):
             canary = self._store.canary(hook.canary)
             if canary is None or not needs_sign(canary, self._store.revisions(hook.canary), now):
                 return
+
         entry = TimelineEntry(now, EntryKind.HOOK, f"{hook.type} {code} {decision.reason}", text)
         gate = GateRecord(
             hook=hook.type.value, opened=opened, reason=decision.reason.value, detail=decision.detail, at=now
@@ -546,7 +561,8 @@ class TimelineObserver(Observer):
         self._revision_recorder.add_entries(ref, CURRENT_REVISION, PendingEntries(entries=(entry,)))
 
     def _find_template(self, hook: FlaggerWebhook) -> str:
-        """At confirm-rollout, the new revision is only in the workload, not in the status of the canary."""
+        """The pod template of the revision that a webhook is about, or ``CURRENT_REVISION``. At confirm-rollout, the
+        new revision is only in the workload, not in the status of the canary."""
         if hook.type is not WebhookType.CONFIRM_ROLLOUT:
             return CURRENT_REVISION
         canary = self._store.canary(hook.canary)

@@ -17,7 +17,7 @@ _TEMPLATE_LABEL = "pod-template-hash"
 
 
 class KubernetesPodReader:
-    """Implements ``PodReader`` of ``daemon.release.pod_start.task``."""
+    """The ``PodReader`` of ``daemon.release.pod_start.task`` that lists pods and Events from the API server."""
 
     def __init__(self, client: KubernetesClient) -> None:
         self._client = client
@@ -35,7 +35,8 @@ class KubernetesPodReader:
         return await events.list_events(self._client, kind, namespace, name)
 
     async def _select_current_template(self, deployment: Workload, selector: str) -> str:
-        """A fix must not answer for the pods that it replaces. Empty if only those exist."""
+        """Narrows the selector to the pods of the Deployment's present template, because a fix must not answer for the
+        pods that it replaces. Returns an empty text if only those exist."""
         found, _ = await self._client.list(REPLICA_SETS, deployment.namespace, labels=selector, limit=_MAX_OBJECTS)
         for replica_set in found:
             metadata = replica_set["metadata"]
@@ -46,6 +47,7 @@ class KubernetesPodReader:
 
 
 def _is_replica(pod: Json) -> bool:
-    """Charts often give the pods of their Jobs the labels of the Deployment."""
+    """Whether the pod belongs to no Job and is not being deleted. Charts often give the pods of their Jobs the labels
+    of the Deployment."""
     is_of_job = any(at(owner, "kind") == "Job" for owner in sequence(at(pod, "metadata", "ownerReferences")))
     return not is_of_job and not at(pod, "metadata", "deletionTimestamp")

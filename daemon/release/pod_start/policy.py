@@ -19,7 +19,8 @@ from daemon.util.parsing.text import quote_line
 
 _LASTING = datetime.timedelta(minutes=2)
 _SURVIVAL = datetime.timedelta(seconds=15)
-"""Without a readiness probe, a container is ready between its crashes. It has recovered once it has run this long."""
+"""A container that has crashed has recovered once it has run this long. Without a readiness probe, it is also ready
+between its crashes."""
 _MAX_CLAUSE_LENGTH = 400
 _MAX_QUOTE_LENGTH = 240
 _MAX_MESSAGE_LENGTH = 4096
@@ -37,7 +38,7 @@ _NEVER_RAN_REASONS = frozenset({"StartError", "ContainerCannotRun"})
 _SETUP_EVENTS = frozenset({"FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox"})
 _AFTER_SETUP_EVENTS = frozenset({"Pulling", "Pulled", "Created", "Started"})
 _NEW_NODE_EVENTS = frozenset({"TriggeredScaleUp", "Nominated"})
-"""Of the Cluster Autoscaler and of Karpenter."""
+"""The Events with which the Cluster Autoscaler and Karpenter announce a node for a pod."""
 _NO_NEW_NODE_EVENTS = frozenset({"NotTriggerScaleUp", "FailedScaleUp"})
 _MISSING_OBJECT = re.compile(r'(secret|configmap) "[^"]+" not found|references non-existent (secret|config) key')
 _MISSED_BY_FLAGGER = re.compile(r'get query error: (?P<kind>secret|configmap)s "(?P<name>[-.a-z0-9]+)" not found')
@@ -50,7 +51,8 @@ _CAUSES_WITH_CHANGING_WORDS = frozenset({StartCause.IMAGE, StartCause.NO_NODE, S
 
 
 class Finding(NamedTuple):
-    """``clause`` has only names and numbers. ``quote`` is free text of Kubernetes, which can contain secrets."""
+    """Why a pod is not ready. ``clause`` has only names and numbers. ``quote`` is free text of Kubernetes, which can
+    contain secrets."""
 
     cause: StartCause
     clause: str
@@ -71,7 +73,7 @@ class Finding(NamedTuple):
 
 
 def find_cause(pods: Sequence[Json], creation_failure: str, now: datetime.datetime) -> Finding | None:
-    """None if all of these pods have started."""
+    """The most important reason why these pods are not ready. None if all of them have started."""
     findings = [finding._replace(pod=pod) for pod in pods for finding in _examine_pod(pod, now)]
     if any(at(pod, "status", "phase") != "Failed" for pod in pods):
         # An evicted pod stays in the list after its replacement has come.
@@ -117,6 +119,7 @@ def _examine_container(container: Json, now: datetime.datetime, *, is_init: bool
         return Finding(StartCause.IMAGE, f"the image {image} of {subject} cannot be pulled ({reason})", message)
     if reason in _CREATION_REASONS:
         return Finding(StartCause.CONFIGURATION, f"{subject} cannot be created", message)
+
     if is_init and at(state, "terminated", "exitCode") == 0:
         return None
     last_run = mapping(state.get("terminated") or at(container, "lastState", "terminated"))
@@ -124,6 +127,7 @@ def _examine_container(container: Json, now: datetime.datetime, *, is_init: bool
         return _describe_exit(subject, last_run)
     if reason == "CrashLoopBackOff":
         return Finding(StartCause.CRASH, f"{subject} crashes with an unknown exit code (CrashLoopBackOff)")
+
     if "running" not in state or container.get("ready"):
         return None
     if is_init:
@@ -132,7 +136,8 @@ def _examine_container(container: Json, now: datetime.datetime, *, is_init: bool
 
 
 def _has_recovered(container: Json, last_run: Json, now: datetime.datetime) -> bool:
-    """A container that has crashed once can then start slowly. That shows when it outlives its last run."""
+    """Whether a container runs again after its crash. One that has crashed once can then start slowly, which shows when
+    it outlives its last run."""
     running_since = formats.parse_time(at(container, "state", "running", "startedAt"))
     if running_since is None:
         return False
@@ -158,7 +163,7 @@ def _describe_exit(subject: str, run: Json) -> Finding:
 
 
 def add_events(finding: Finding, events: Sequence[Event]) -> Finding:
-    """``events`` are those of the finding's pod, the oldest first."""
+    """Refines a finding with what only Events show. ``events`` are those of the finding's pod, the oldest first."""
     own = [event for event in events if event.container in {"", finding.container}]  # a sidecar has probes too
     if finding.cause is StartCause.NO_NODE:
         last = _find_last(events, _NEW_NODE_EVENTS | _NO_NEW_NODE_EVENTS)
@@ -180,7 +185,8 @@ def add_events(finding: Finding, events: Sequence[Event]) -> Finding:
 
 
 def find_missing_object(events: Sequence[Event], deployed_at: datetime.datetime) -> Finding | None:
-    """``events`` are those of a Flagger ``Canary``."""
+    """Finds a Secret or ConfigMap that Flagger has reported as missing since ``deployed_at``. ``events`` are those of a
+    Flagger ``Canary``."""
     for event in reversed(events):
         if event.at >= deployed_at and (missing := _MISSED_BY_FLAGGER.search(event.message)):
             return Finding(StartCause.CONFIGURATION, f"the {missing['kind']} {missing['name']} does not exist")
@@ -203,7 +209,8 @@ def _answer(events: Sequence[Event], probe: str) -> str:
 
 
 def update(stored: PodStart | None, finding: Finding, now: datetime.datetime, redact: Callable[[str], str]) -> PodStart:
-    """Equal to ``stored`` unless there is news, because each change is a write."""
+    """The ``PodStart`` to store for a finding. It equals ``stored`` unless there is news, because each change is a
+    write."""
     quote = quote_line(redact(finding.quote[:_MAX_MESSAGE_LENGTH]), _MAX_QUOTE_LENGTH)
     detail = quote_line(finding.clause, _MAX_CLAUSE_LENGTH) + (f": {quote}" if quote else "")
     start = PodStart(finding.cause, since=now, detail=detail, pod=finding.pod_name, container=finding.container)

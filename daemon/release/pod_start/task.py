@@ -25,17 +25,17 @@ from daemon.util import errors
 from daemon.util.parsing.json_types import Json
 
 _READ_SECONDS = 10.0
-"""Before the first read of a release's pods, and between two reads."""
+"""The time before the first read of a release's pods, and between two reads."""
 _READS_PER_SECOND = 4.0
-"""For all releases together."""
+"""The highest rate of reads, for all releases together."""
 _TIMEOUT_SECONDS = 5.0
 
 
 class PodReader(Protocol):
-    """Both methods raise ExternalError."""
+    """Reads the new pods of a release, and Events. Both methods raise ExternalError."""
 
     async def list_pods(self, new_pods: NewPods) -> Sequence[Json]:
-        """Without those that are being deleted."""
+        """Lists the new pods, without those that are being deleted."""
         ...
 
     async def list_events(self, kind: str, namespace: str, name: str) -> Sequence[Event]: ...
@@ -48,7 +48,7 @@ class PodKeeper(Protocol):
 
 
 class PodStartTask(Task):
-    """Implements ``LeaderTask``."""
+    """The ``LeaderTask`` that finds out why the new pods of a release are not ready, and stores the cause."""
 
     name = "pod-start"
 
@@ -79,6 +79,7 @@ class PodStartTask(Task):
         if pods is None:
             self._waiting_since.pop(ref, None)
             return None
+
         # Pods that crash can be ready for a moment, so only a read ends a fault.
         needs_read = not pods.are_ready or (pods.start is not None and pods.start.is_fault)
         if not needs_read:
@@ -115,6 +116,7 @@ class PodStartTask(Task):
             if pods.are_ready:
                 await self._write(pods, None, leadership)
             return
+
         start = policy.update(pods.start, finding, self._clock.now(), self._redact)
         start = dataclasses.replace(start, is_promotion=pods.is_promotion)
         await self._write(pods, start, leadership)

@@ -17,13 +17,13 @@ from daemon.release.stage_driver import policy
 from daemon.rollback.context import Task, TaskContext
 
 _STEP_SECONDS = 2.0
-"""Between two steps."""
+"""The pause between two steps of a finish."""
 _IDLE_SECONDS = 10.0
-"""Between two checks while there is nothing to do."""
+"""The pause between two checks while there is nothing to do."""
 
 
 class ReleaseEndTask(Task):
-    """Implements ``LeaderTask``."""
+    """The ``LeaderTask`` that takes the steps of ``policy.plan_finish`` for a canary without a controller."""
 
     name = "finish"
 
@@ -46,10 +46,12 @@ class ReleaseEndTask(Task):
             canary = self._store.canary(ref)
         if canary is None or not self.concerns(ref):
             return None
+
         state = self.build_input(canary)
         step = policy.plan_finish(state)
         if isinstance(step, steps.Wait):
             return _IDLE_SECONDS if step.seconds is None else step.seconds
+
         leadership.check()
         match step:
             case policy.CloseRoutes(record):
@@ -89,7 +91,7 @@ class ReleaseEndTask(Task):
         return next((one for one in records if one.finish is not None and one.revision != canary.revision), None)
 
     async def close_routes(self, canary: Canary, record: CanaryRevision) -> None:
-        """With ``finish`` in the record, the traffic limit is 0."""
+        """Stores ``finish`` in the record. That makes the traffic limit 0, so the limit task closes the routes."""
 
         def change(latest: CanaryRevision) -> CanaryRevision:
             return dataclasses.replace(latest, finish=latest.finish or Finish(self._clock.now()))
@@ -105,7 +107,7 @@ class ReleaseEndTask(Task):
         await self._revision_updater.update(record.canary, record.name, change)
 
     async def restore_routes(self, canary: Canary, finished: CanaryRevision) -> None:
-        """Without ``finish`` in the record, its closed rules can open."""
+        """Removes ``finish`` from the record, so that its closed rules can open."""
         await self._revision_updater.update(
             canary.ref, finished.name, lambda one: dataclasses.replace(one, finish=None)
         )

@@ -47,16 +47,15 @@ CRITERIA = "pullback success criteria"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class StageDriverTiming:
-    """``interval``: seconds between two passes. ``failure_threshold``: failed measurements in a row that start a
-    rollback.
-    """
+    """The pace of the stage driver. ``interval`` is the seconds between two passes. ``failure_threshold`` is the number
+    of failed measurements in a row that start a rollback."""
 
     interval: float = 10.0
     failure_threshold: int = 3
 
 
 class StageDriver(Task):
-    """Implements ``LeaderTask``."""
+    """The ``LeaderTask`` that runs the checks of a canary without a controller, and raises its weight."""
 
     name = "stage-driver"
 
@@ -77,13 +76,15 @@ class StageDriver(Task):
         self._revision_recorder = revision_recorder
         self._timing = timing
         self._failures: dict[CanaryRef, CheckFailures] = {}
-        """A restart resets the count. The rollback then comes later, never earlier."""
+        """The failed checks of each canary. A restart resets the count, so the rollback then comes later, never
+        earlier."""
         self._accepted: dict[CanaryRef, tuple[str, frozenset[WebhookType]]] = {}
-        """A revision, and the acceptance gates that have opened for it."""
+        """For each canary, a revision and the acceptance gates that have opened for it."""
         self._increases: dict[CanaryRef, tuple[Leadership, tuple[str, float]]] = {}
         """The revision and the weight of the last increase. An entry is valid only during the same leadership."""
         self._zeroed: dict[CanaryRef, tuple[str, datetime.datetime]] = {}
-        """A revision whose routes another replica has set to 0, and since when its record is missing."""
+        """For each canary, a revision whose routes another replica has set to 0, and since when its record is
+        missing."""
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
@@ -99,6 +100,7 @@ class StageDriver(Task):
         canary = self._store.canary(ref)
         if canary is None or not policy.has_steps(canary, self._gates_with_checks(canary)):
             return None
+
         weight = self._snapshots.weight(canary)
         state = self._build_input(canary, weight, leadership)
         match await self._plan(state, leadership):
@@ -122,6 +124,7 @@ class StageDriver(Task):
             case steps.Wait():
                 if self._gate_context.is_current(canary) and not canary.stage_driven:
                     return None  # the next change of the canary starts this task again
+
         failures = self._find_failures(canary, weight)
         pause = policy.find_pause(state, self._timing.interval, self._clock.now())
         return 0.0 if failures.definite and not state.failed else pause
@@ -140,7 +143,8 @@ class StageDriver(Task):
             await self._set_weight(canary, state.weight, step.weight)
 
     def _is_within_limit(self, ref: CanaryRef, weight: float) -> bool:
-        """The weight that an ended restriction has kept must be gone, or the next restriction would return to it."""
+        """Whether the limit permits a stage with this weight. The weight that an ended restriction has kept must be
+        gone, or the next restriction would return to it."""
         canary = self._store.canary(ref)
         return (
             canary is not None
@@ -149,7 +153,8 @@ class StageDriver(Task):
         )
 
     async def _plan(self, state: StageInput, leadership: Leadership) -> policy.NextStep:
-        """The end of a request needs a live read (invariant 17). For an increase, the gate takes it."""
+        """Plans the next step. The end of a request needs a live read (invariant 17). For an increase, the gate makes
+        that read."""
         step = policy.plan_step(state)
         if not isinstance(step, RemoveAdvance):
             return step
@@ -202,6 +207,7 @@ class StageDriver(Task):
             awaits_pods=self._awaits_pods(canary),
             endpoint_wait=policy.find_endpoint_wait(workload, self._clock.now()),
         )
+
         known = self._increases.get(canary.ref)
         increase = known[1] if known is not None and known[0] is leadership else None
         if canary.staged_weight is not None and is_same_weight(canary.staged_weight[1], weight or 0.0):
@@ -246,7 +252,10 @@ class StageDriver(Task):
         return True
 
     async def _will_last(self, canary: Canary, current: float, weight: float) -> bool:
-        """Names a GitOps object that undoes the weight in the timeline. If it cannot be read, its last write counts."""
+        """Whether the weight would stay, because no GitOps object undoes it.
+
+        The timeline names an object that does. If the object cannot be read, its last write counts.
+        """
         owners = await self._find_owners(canary, self._store.own_routes(canary))
         staged = canary.reached_stage
         for route, owner in owners:
@@ -269,7 +278,8 @@ class StageDriver(Task):
         self._revision_recorder.add_entries(canary.ref, CURRENT_REVISION, PendingEntries(entries=(entry,)))
 
     async def _set_weight(self, canary: Canary, expected: float | None, weight: float) -> None:
-        """Does nothing if the revision or the weight has changed since the decision, or if a rollback is active.
+        """Writes the weight into the routes. Does nothing if the revision or the weight has changed since the decision,
+        or if a rollback is active.
 
         Raises Conflict if a route has changed.
         """
@@ -282,6 +292,7 @@ class StageDriver(Task):
             return
         if self._snapshots.weight(latest) != expected or self._store.has_updates(latest.workload_namespace):
             return
+
         request = None if latest.stage_driven else latest.advance_request
         rules = policy.find_rule_weights(request) if request is not None else {}
         patches = [
@@ -293,6 +304,7 @@ class StageDriver(Task):
         planned = [patch for patch in patches if patch is not None]
         if not planned:
             raise errors.Rejected(f"no route of {canary.ref} splits traffic by weight between stable and canary")
+
         if not self._dry_run:
             await self._writer.set_weight(latest, planned, weight, Rank.PROGRESS if weight else Rank.TRAFFIC)
 
@@ -302,6 +314,7 @@ class StageDriver(Task):
         records = self._store.records(canary.ref)
         if self._dry_run and any(_is_same_dry_run(record, canary.revision) for record in records):
             return
+
         now = self._clock.now()
         record = NewRollback(
             namespace=canary.ref.namespace,
@@ -321,5 +334,8 @@ class StageDriver(Task):
 
 
 def _is_same_dry_run(record: Rollback, revision: str) -> bool:
-    """A dry run changes nothing, so the criteria fail again and again. One record for each revision is enough."""
+    """Whether the record is a dry run that the criteria have started for this revision.
+
+    A dry run changes nothing, so the criteria fail again and again. One record for each revision is enough.
+    """
     return record.dry_run and record.trigger is Trigger.CRITERIA and record.revision == revision

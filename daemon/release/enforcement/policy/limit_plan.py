@@ -29,7 +29,8 @@ class LimitPlan:
 
     @property
     def needs_live_read(self) -> bool:
-        """Whether it ends something, gives a weight back, or stores a weight as the permitted one (invariant 17)."""
+        """Whether the plan ends a restriction, gives a weight back, or stores a weight as the permitted one. Such a
+        plan must follow from a live read (invariant 17)."""
         if self.enforcement.lower_to == 0:
             return False
         ends = self.limit.blocker is None and self.enforcement.lower_to is None
@@ -40,8 +41,10 @@ class LimitPlan:
 def plan_limit(
     canary: Canary, hold: NextHold, limit: TrafficLimit, weight: float | None, now: datetime.datetime
 ) -> LimitPlan:
-    """``limit`` includes the next ``hold``. A rollback writes the routes and stops the controller itself."""
+    """Plans the annotations and the changes of the controller that enforce ``limit``, which includes the next ``hold``.
+    A rollback writes the routes and stops the controller itself."""
     changes = write_hold(canary, hold)
+
     if limit.find(Cause.ROLLBACK) is not None:
         left = Enforcement()
         if argo_strike.has_outlived_strike(canary):
@@ -50,6 +53,7 @@ def plan_limit(
         if not has_outlived_attempt(canary):
             return LimitPlan(limit, dataclasses.replace(left, held_at=canary.held_at), changes)
         return LimitPlan(limit, left, {**changes, annotations.HELD_AT: None})
+
     enforcement = controller_of(canary).enforce(hold.apply_to(canary), limit, weight or 0.0, now)
     if enforcement.held_at != canary.held_at:
         changes[annotations.HELD_AT] = enforcement.held_at.dump() if enforcement.held_at is not None else None
@@ -73,7 +77,7 @@ def may_reach_canary(canary: Canary, limit: TrafficLimit, workload: Workload | N
 
 
 def holds_weight(limit: TrafficLimit) -> bool:
-    """Like a gate, a limit that keeps the present weight lets no rule return to a higher one."""
+    """Whether the limit keeps the present weight. Like a gate, such a limit lets no rule return to a higher one."""
     return limit.blocker is not None or limit.kept_weight is not None
 
 
@@ -95,14 +99,16 @@ def list_deployed_full_weights(canary: Canary) -> list[str]:
 def find_reopened(
     canary: Canary, limit: TrafficLimit, workload: Workload | None, records: Iterable[CanaryRevision]
 ) -> CanaryRevision | None:
-    """A record whose closed opt-in rules can lead to the canary again. After a finish, they wait for its end."""
+    """Finds a record whose closed opt-in rules can lead to the canary again. The rules of a record with a finish wait
+    for the end of that finish."""
     closed = (record for record in records if not all(copy.is_weights for copy in record.closed_rules))
     due = next((record for record in closed if record.finish is None), None)
     return due if may_reach_canary(canary, limit, workload) else None
 
 
 def record_opening(record: CanaryRevision, now: datetime.datetime) -> CanaryRevision:
-    """The stage at 0% begins when the opt-in rules reach the canary."""
+    """Returns the record as it is after its opt-in rules have opened. The stage at 0% begins when these rules reach the
+    canary."""
     weights = record.weights
     if len(weights) == 1 and not weights[0].weight:
         weights = (dataclasses.replace(weights[0], since=now),)
@@ -111,7 +117,8 @@ def record_opening(record: CanaryRevision, now: datetime.datetime) -> CanaryRevi
 
 
 def describe_breach(canary: Canary, stored: TrafficLimit, *, is_taken_over: bool) -> str:
-    """What held a release that is promoted all the same. ``stored`` has the hold that the canary still has."""
+    """Describes what held a release that was promoted all the same. Returns an empty text if there is no such breach.
+    ``stored`` is the limit with the hold that the canary still has."""
     if canary.has_controller:
         was_stopped = canary.current_held_at is not None and canary.current_held_at.step is not None
         is_breached = was_stopped and canary.phase in {*PRIMARY_CHANGING, CanaryPhase.SUCCEEDED}

@@ -36,14 +36,15 @@ class RuleFacts:
     rollbacks: Sequence[Rollback]
     may_reach_canary: bool
     is_taken_over: bool
-    """Without a controller: the stable Deployment runs the revision too."""
+    """Whether the stable Deployment of a canary without a controller runs the revision too."""
     is_closed_for_weight: bool = False
-    """The rules name only the canary, so only a closed route keeps it below the limit."""
+    """Whether the rules name only the canary, so that only a closed route keeps it below the limit."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class RulePlan:
-    """``copies`` is what the record must store. A patch can be written when the record has its ``originals``."""
+    """The patches for the rules of a canary, and the ``copies`` that its record must store. A patch can be written when
+    the record has its ``originals``."""
 
     copies: tuple[OriginalValue, ...] = ()
     lowering: tuple[RoutePatch, ...] = ()
@@ -59,10 +60,12 @@ def plan_rules(facts: RuleFacts) -> RulePlan:
     is_closed = facts.is_closed_for_weight or (limit.closes_opt_in and is_at_zero)
     highest = limit.weight if limit.weight is not None and not facts.canary.has_controller else FULL_PERCENT
     may_rise = facts.may_reach_canary and not holds_weight(limit)
+
     # The next write would hide that the owner has applied a closed rule, so its copy goes first.
     withdrawn = [*find_withdrawn(route, stored) for route in facts.routes]
     closed = [copy for copy in stored if not copy.is_weights and copy not in withdrawn]
     owed = _find_owed(facts)
+
     weights: list[OriginalValue] = []
     lowering: list[RoutePatch] = []
     raising: list[RoutePatch] = []
@@ -85,6 +88,7 @@ def plan_rules(facts: RuleFacts) -> RulePlan:
         closed += replaced
         rises = any(change.after > change.before for change in patch.changes)
         (raising if rises else lowering).append(dataclasses.replace(patch, originals=(*copies, *replaced)))
+
     # A rule with sessions loses the canary's backend when it closes. Its weight returns after that backend.
     waiting = [copy for copy in owed if _place(copy) in set(map(_place, closed))]
     copies = limit_originals(_newest((*waiting, *weights, *closed)))
@@ -132,7 +136,7 @@ def _place(copy: OriginalValue) -> tuple[RouteRef, str, int]:
 
 
 def _newest(copies: Iterable[OriginalValue]) -> Iterable[OriginalValue]:
-    """The last copy of each field counts, because the owner can have changed a rule that was closed before."""
+    """Keeps only the last copy of each field, because the owner can have changed a rule that was closed before."""
 
     def identify(copy: OriginalValue) -> tuple[object, ...]:
         match = json.dumps(mapping(copy.replaced_with).get("match"), sort_keys=True)

@@ -13,8 +13,10 @@ from daemon.model.canary import Canary
 from daemon.model.webhook_copy import WebhookCopy, select_usable
 
 _RESTORATIONS_UNDER_GITOPS = 1
+"""How often the webhooks return in one release if a GitOps tool manages the ``Canary``."""
 _RESTORATIONS = 10
-"""In one release. A pipeline can run several times, but any client can also be a controller that corrects drift."""
+"""How often the webhooks return in one release without a GitOps tool. A pipeline can run several times, but any client
+can also be a controller that corrects drift."""
 
 
 class Step(enum.Enum):
@@ -31,7 +33,8 @@ class Upkeep(NamedTuple):
 
 
 def plan(canary: Canary, *, is_protected: bool) -> Upkeep | None:
-    """``is_protected`` decides only about the first copy."""
+    """The next step for the webhooks of a ``Canary``, or None if none is due. ``is_protected`` decides only about the
+    first copy."""
     copy = canary.webhook_copy
     present = select_usable(canary.own_webhooks, canary.ref.namespace)
     if copy is None:

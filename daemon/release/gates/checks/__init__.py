@@ -55,21 +55,21 @@ class CheckDependencies:
     client: KubernetesClient
     clock: system.Clock
     prometheus_url: str
-    """For PromQL queries of checks without a URL. Empty: none."""
+    """The Prometheus for the PromQL queries of checks without a URL. Empty if there is none."""
     alerts: protocols.AlertQuery | None
-    """None if no Alertmanager is configured."""
+    """Reads the firing alerts. None if no Alertmanager is configured."""
     find_canary: Callable[[Mapping[str, str]], CanaryRef | None]
-    """The canary that an alert with these labels concerns. None unless there is exactly one."""
+    """Finds the canary that an alert with these labels concerns. Returns None unless there is exactly one."""
     known_metrics: KnownMetrics | None
-    """Of ``prometheus_url``."""
+    """Builds the queries of the known metrics for the Prometheus at ``prometheus_url``."""
     requests: RequestComparison | None = None
-    """None if ``detection.mode`` is off."""
+    """The detection's comparison of the requests of canary and stable. None if ``detection.mode`` is off."""
     secret_patterns: tuple[Pattern, ...] = dataclasses.field(default_factory=lambda: compile_patterns(DEFAULT_PATTERNS))
     """Secrets to remove from the output of a canary, a Job or a server."""
     prometheus_access: Access = ANONYMOUS
-    """For ``prometheus_url``."""
+    """How to access the Prometheus at ``prometheus_url``."""
     find_canaries: Callable[[Alert], tuple[CanaryRef, ...]] | None = None
-    """Replaces ``find_canary``: the canaries that an alert can concern, also by its expression."""
+    """Finds the canaries that an alert can concern, also by its expression. If set, it replaces ``find_canary``."""
 
 
 class CheckKind(Protocol):
@@ -93,7 +93,8 @@ def find_kinds() -> dict[str, CheckKind]:
 
 
 def validate(configured: Mapping[str, Mapping[str, Any]]) -> None:
-    """Raises ConfigurationError with all invalid fields. Also tests that files and programs exist."""
+    """Validates the configured checks, and tests that their files and programs exist. Raises ConfigurationError with
+    all invalid fields."""
     parse_entries(configured, find_kinds(), SETTING)
 
 
@@ -165,7 +166,7 @@ def build_ssl(ca_file: pathlib.Path | None, *, verify: bool = True) -> ssl.SSLCo
 
 
 MAX_DETAIL_LENGTH = 300
-"""Characters. The answer to Flagger has 1 KiB for the details of several checks."""
+"""The most characters in the detail of a result. The answer to Flagger has 1 KiB for the details of several checks."""
 
 _LOCAL_ERRORS = frozenset({
     errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.ENOBUFS, errno.EADDRNOTAVAIL, errno.ENETDOWN, errno.ENETUNREACH,
@@ -190,7 +191,8 @@ def undecided(detail: str) -> CheckResult:
 
 
 def canary_unreachable(detail: str, error: Exception) -> CheckResult:
-    """The canary does not answer, so the check fails. It is undecided if DNS, a proxy or this process is the cause."""
+    """The result of a check whose canary does not answer: it fails. It is undecided if DNS, a proxy or this process is
+    the cause."""
     is_local = isinstance(error, OSError) and error.errno in _LOCAL_ERRORS
     is_proxy = isinstance(error, aiohttp.ClientProxyConnectionError | aiohttp.ClientHttpProxyError)
     if is_local or is_proxy or http_responses.is_dns_unavailable(error):
@@ -216,7 +218,7 @@ def shorten_to_end(output: str, limit: int) -> str:
 
 @contextlib.asynccontextmanager
 async def time_limit(seconds: float, service: str) -> AsyncIterator[None]:
-    """Raises Unavailable if the block takes longer: the check has no result."""
+    """Raises Unavailable if the block takes longer than ``seconds``, so that the check has no result."""
     try:
         async with asyncio.timeout(seconds):
             yield

@@ -56,7 +56,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> Alert
 
 
 class AlertsCheck:
-    """Implements ``Check``."""
+    """The ``Check`` that passes while no matching alert fires in Alertmanager."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies, alerts: protocols.AlertQuery) -> None:
         self._options = options
@@ -88,7 +88,7 @@ class AlertsCheck:
 
 
 def _firing(group: AlertGroup) -> list[Alert | MalformedAlert]:
-    """An alert with an invalid field fires too (invariant 8)."""
+    """The firing alerts of a group. An alert with an invalid field counts as firing too (invariant 8)."""
     return [alert for alert in group.alerts if (alert.firing if isinstance(alert, Alert) else alert.labels)]
 
 

@@ -48,10 +48,10 @@ KIND = "http"
 
 MAX_BODY_BYTES = 256 * 1024
 MAX_MATCHED_CHARACTERS = 16 * 1024
-"""Only this part of the body is compared with ``matches``."""
+"""Only this many characters at the start of the body are compared with ``matches``."""
 _MAX_REDIRECTS = 5
 _PROXY_STATUSES = frozenset({403, 407, 502, 503, 504})
-"""A proxy answers these itself if it does not forward a request."""
+"""The statuses with which a proxy itself answers if it does not forward a request."""
 _MAX_QUOTED_CHARACTERS = 80
 
 type StatusRange = tuple[int, int]
@@ -155,7 +155,7 @@ class Response:
 
 
 class HttpCheck:
-    """Implements ``Check``."""
+    """The ``Check`` that sends one HTTP request, and compares the response with what the options expect."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options
@@ -176,6 +176,7 @@ class HttpCheck:
         url = yarl.URL(fill(self._options.url, target))
         request = self._redact(f"{self._options.method} {url.with_user(None).with_query(None)}")
         expected = f"{request}: expected {_describe_statuses(self._options.status)}"
+
         try:
             async with asyncio.timeout(self._options.timeout):
                 response = await self._send_request(url, target)
@@ -189,6 +190,7 @@ class HttpCheck:
         except (aiohttp.ClientError, ConnectionError) as error:
             detail = f"{expected}, got no answer: {http_responses.describe(error)}"
             return self._decide_without_answer(url, target, detail, error)
+
         problem = self._expectation.find_problem(response)
         if not problem:
             return passed(f"{request}: {response.status} in {response.seconds * 1000:.0f} ms")
@@ -209,7 +211,8 @@ class HttpCheck:
         return ""
 
     def _uses_proxy(self, url: yarl.URL, target: CheckTarget) -> bool:
-        """A proxy cannot reach the Services of the cluster, and NO_PROXY rarely names their short forms."""
+        """Whether the request goes through the proxy of the environment. Requests to the cluster's Services never do: a
+        proxy cannot reach them, and NO_PROXY rarely names their short forms."""
         host = str(url.host).rstrip(".")
         domain = host.partition(".")[2]
         is_service = domain in {"", target.canary.ref.namespace, target.canary.workload_namespace}
@@ -227,10 +230,12 @@ class HttpCheck:
         data = self._build_body(headers, target)
         if self._token is not None:
             headers["Authorization"] = f"Bearer {self._token.read()}"
+
         try:
             trusted: Any = build_ssl(options.ca_file, verify=options.verify)
         except OSError as error:
             raise errors.Unavailable(f"{options.ca_file}: {error}") from error
+
         # No cookies: the cookie of one response must not influence the next request.
         async with aiohttp.ClientSession(
             connector=self._session.connector,
@@ -279,7 +284,8 @@ class _OtherHostError(aiohttp.ClientError):
 
 
 def _forbid_other_hosts() -> aiohttp.TraceConfig:
-    """Without this, a canary could redirect the configured method and body to any internal service."""
+    """A trace configuration that stops a redirect to another host, or from https to http. Without it, a canary could
+    redirect the configured method and body to any internal service."""
 
     async def check_redirect(_session: Any, _context: Any, redirect: aiohttp.TraceRequestRedirectParams) -> None:
         target = redirect.url.join(yarl.URL(redirect.response.headers.get("Location", "")))
@@ -348,7 +354,7 @@ class Expectation:
 
 
 def _describe_statuses(statuses: tuple[StatusRange, ...]) -> str:
-    """Statuses such as ``200-299 or 404``."""
+    """Describes the statuses in a text such as ``200-299 or 404``."""
     return " or ".join(str(low) if low == high else f"{low}-{high}" for low, high in statuses)
 
 

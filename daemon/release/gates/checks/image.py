@@ -27,7 +27,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> Image
 
 
 class ImageCheck:
-    """Implements ``Check``."""
+    """The ``Check`` that looks up the images of a revision in their registries."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options

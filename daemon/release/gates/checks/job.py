@@ -40,16 +40,16 @@ from daemon.util.redaction import RedactionTimeoutError, Redactor
 # -- the Job template
 
 REVISION_ANNOTATION = "pullback.dev/revision"
-"""``<canary>/<hash of the pod template>``. It identifies the Jobs of Pullback."""
+"""The annotation that identifies the Jobs of Pullback. Its value is ``<canary>/<hash of the pod template>``."""
 CHECK_ANNOTATION = "pullback.dev/check"
 
 _MANAGED_BY = {"app.kubernetes.io/managed-by": "pullback"}
 _MAX_TEMPLATE_LENGTH = 64 * 1024
-"""Characters. PyYAML parses some hundred KB per second."""
+"""The most characters in the template of a Job. PyYAML parses some hundred KB per second."""
 _MIN_TTL_SECONDS = 60
 """How long a finished Job exists at least, so that all replicas can read its result."""
 _MAX_NAME_LENGTH = 63
-"""The pods of a Job have its name as a label."""
+"""The most characters in the name of a Job. Its pods have the name as a label, which cannot be longer."""
 
 
 def build_job_name(check: str, target: CheckTarget, *, per_weight: bool) -> str:
@@ -82,6 +82,7 @@ def build_job(
     metadata = _object(document, "metadata")
     spec = _object(document, "spec")
     pod = _object(_object(spec, "template"), "spec")
+
     # A failure must be visible immediately, and not after the six retries that Kubernetes has as its default.
     pod.setdefault("restartPolicy", "Never")
     spec.setdefault("backoffLimit", 0)
@@ -90,12 +91,14 @@ def build_job(
     own_deadline = spec.get("activeDeadlineSeconds")
     deadline = max(1, round(timeout))
     spec["activeDeadlineSeconds"] = min(own_deadline, deadline) if isinstance(own_deadline, int) else deadline
+
     for field in ("initContainers", "containers"):
         containers = pod.get(field) or []
         if not isinstance(containers, list):
             raise ValueError(f"{field}: expected a list")  # noqa: TRY004 - about the content of the template
         for container in containers:
             _set_environment(container, _environment(target))
+
     job = {
         "apiVersion": JOBS.api_version,
         "kind": JOBS.kind,
@@ -176,7 +179,7 @@ def _set_environment(container: Any, variables: Mapping[str, str]) -> None:
 
 
 def _owner_references(target: CheckTarget) -> dict[str, Any]:
-    """Kubernetes deletes the Job together with the canary."""
+    """The metadata that makes the canary the owner of the Job, so that Kubernetes deletes both together."""
     canary = target.canary
     if not canary.uid:
         return {}
@@ -194,9 +197,11 @@ def _owner_references(target: CheckTarget) -> dict[str, Any]:
 KIND = "job"
 
 _MIN_INTERVAL_SECONDS = 0.25
+"""The time between the first two reads of the Job."""
 _MAX_INTERVAL_SECONDS = 10.0
+"""The longest time between two reads of the Job."""
 _INTERVAL_GROWTH = 1.5
-"""Time between two reads of the Job."""
+"""The factor by which the time between two reads of the Job grows."""
 
 _MAX_QUOTED_LOG_LENGTH = 200
 _MAX_LOG_BYTES = 8 * 1024
@@ -236,7 +241,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> JobCh
 
 
 class JobCheck:
-    """Implements ``Check``."""
+    """The ``Check`` that creates a Job for the revision, and waits for its result."""
 
     def __init__(self, name: str, options: Options, dependencies: CheckDependencies) -> None:
         self._name = name
@@ -271,6 +276,7 @@ class JobCheck:
             return _require_revision(await self._client.get(JOBS, namespace, name), target)
         except errors.NotFound:
             template = await self._read_template(namespace)
+
         options = self._options
         try:
             body = await asyncio.to_thread(
@@ -285,6 +291,7 @@ class JobCheck:
             )
         except ValueError as error:
             raise errors.Rejected(f"{self._template_place(namespace)}: {error}") from error
+
         try:
             return await self._client.create(Actor(namespace), JOBS, namespace, body)
         except errors.AlreadyExists:  # another replica has created it in the meantime
@@ -364,7 +371,7 @@ def _list_containers(status: Mapping[str, Any]) -> list[Mapping[str, Any]]:
 
 
 def _require_revision(job: Mapping[str, Any], target: CheckTarget) -> Mapping[str, Any]:
-    """Raises Rejected for a Job that Pullback has not created for this revision."""
+    """Returns the Job. Raises Rejected if Pullback has not created it for this revision."""
     annotations = mapping(at(job, "metadata", "annotations"))
     if read_annotation(annotations, REVISION_ANNOTATION) != revision_value(target):
         raise errors.Rejected(f"Job {job['metadata']['name']} exists and does not belong to this revision")
@@ -381,7 +388,7 @@ def _read_completion(job: Mapping[str, Any]) -> tuple[bool, str] | None:
 
 
 def _join_detail(problem: str, retry: str, log: str) -> str:
-    """The log is last, because a long detail is cut at its end."""
+    """Joins the parts of a detail. The log is last, because a long detail is cut at its end."""
     return "; ".join(part for part in (problem[:150], retry, log and f"log: {log}") if part)
 
 
@@ -395,12 +402,14 @@ async def read_log_end(client: KubernetesClient, namespace: str, job: str, redac
         if not pods:
             return ""
         pod = max(pods, key=lambda one: str(one["metadata"].get("creationTimestamp") or ""))
+
         # A kubelet counts limitBytes from the first of these lines, so the limit must only stop endless logs.
         limit = str(16 * _MAX_LOG_BYTES)
         query = {"container": _choose_container(pod), "tailLines": str(_MAX_LOG_LINES), "limitBytes": limit}
         log, is_truncated = await client.read_log_tail(
             (namespace, pod["metadata"]["name"]), query, max_bytes=_MAX_LOG_BYTES
         )
+
         # If the log begins within a line, this line is removed: the patterns would not recognise half a secret.
         text = (log.partition(b"\n")[2] if is_truncated else log).decode(errors="replace")
         deadline = asyncio.get_running_loop().time() + _REDACTION_SECONDS

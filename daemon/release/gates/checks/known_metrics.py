@@ -12,7 +12,7 @@ from daemon.model.measurements import ChartMetric
 from daemon.monitoring.request_metrics.description import DescribedSource, RequestDescription, select_sources
 
 _MIN_SCRAPES = 3
-"""In a window. A rate needs two samples."""
+"""The fewest scrapes that the window of a query covers. A rate needs two samples."""
 _LIMIT = re.compile(r"(\d*\.?\d+) ?(%|ms|s)")
 
 
@@ -30,7 +30,10 @@ class KnownMetric(enum.StrEnum):
         return "ms" if self.startswith("latency") else "%"
 
     def parse_limit(self, value: object) -> float:
-        """Raises ValueError without a unit: Flagger's 0.5 is a percentage, and that of a query is a half."""
+        """Parses a limit such as ``0.5%`` or ``200ms`` into the metric's unit.
+
+        Raises ValueError if the limit has no unit: for Flagger, 0.5 is a percentage, and in a query it is a half.
+        """
         factors = {"%": 1} if self.unit == "%" else {"ms": 1, "s": 1000}
         found = _LIMIT.fullmatch(str(value).strip())
         if found is None or found[2] not in factors:
@@ -57,14 +60,16 @@ class MetricSource(Protocol):
 
 
 class KnownMetrics:
-    """``versions`` gives the version labels of a canary and of its stable version."""
+    """Builds the PromQL of each ``KnownMetric``. ``versions`` gives the version labels of a canary and of its stable
+    version."""
 
     def __init__(self, source: MetricSource, versions: Callable[[Canary], tuple[str, str]]) -> None:
         self._source = source
         self._versions = versions
 
     async def find_queries(self, metric: KnownMetric, target: CheckTarget) -> Queries | None:
-        """None if Prometheus has no such series. Raises ExternalError."""
+        """The queries that measure the metric for the target. Returns None if Prometheus has no such series. Raises
+        ExternalError."""
         found = await self._source.describe(target.canary)
         pair = select_sources(found, target.canary, self._versions(target.canary)) if found else None
         if found is None or pair is None:

@@ -42,15 +42,17 @@ KIND = "promql"
 _CHARTED_OPTIONS = ("query", "stable", "ratio", "min", "max")
 _RANGE = re.compile(r"\[\s*(\d+[smh]\w*)\s*[:\]]")
 _MAX_RANGE_SECONDS = 300.0
-"""A longer range delays a rollback only by this time."""
+"""The longest range of a query that counts for the window of a burst. A longer range delays a rollback only by this
+time."""
 _SCRAPE_SECONDS = 20.0
-"""The errors of one burst can reach Prometheus in two scrapes."""
+"""What the window of a burst gets in addition to the range, because the errors of one burst can reach Prometheus in two
+scrapes."""
 _SMALLEST_VALUE = 1e-12
-"""Smaller values count as 0."""
+"""In a ratio, a value that is closer to 0 than this counts as 0."""
 _MIN_REQUESTS = 100
-"""For a ``metric`` without ``sample``."""
+"""The number of requests that a result needs, for a ``metric`` without ``sample``."""
 _EARLIER_TIMES = 6
-"""At so many times of its window, a failed check is evaluated again."""
+"""At how many earlier times of its window a failed check is evaluated again."""
 
 
 class Ratio(KindOptions):
@@ -163,7 +165,7 @@ def chart_query(name: str, configured: Mapping[str, Any], target: CheckTarget) -
 
 
 class PromqlCheck:
-    """Implements ``Check``."""
+    """The ``Check`` that runs PromQL queries, and compares their results with limits."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options
@@ -207,7 +209,7 @@ class PromqlCheck:
         return known and known._replace(requests=given.requests or known.requests)
 
     def _burst_window(self, queries: Queries) -> float:
-        """For how long one burst can make the check fail."""
+        """The seconds for which one burst of errors can make the check fail."""
         ranges = _RANGE.findall(queries.canary)
         longest = max((duration_or_default(one, 0.0) for one in ranges), default=0.0)
         return min(longest, _MAX_RANGE_SECONDS) + min(longest, _SCRAPE_SECONDS)
@@ -233,6 +235,7 @@ class PromqlCheck:
             if requests is None or requests < least:
                 got = "no requests" if requests is None else f"{requests:g} requests"
                 return without_data(options.too_few, f"not enough traffic yet: {got}, expected at least {least:g}")
+
         canary = await self._query(queries.canary, at)
         if canary is None:
             hint = "" if options.metric else "; if no series means 0, add `or 0 * …` to the query"
@@ -241,6 +244,7 @@ class PromqlCheck:
             return failed(f"expected {limit}{unit}, got {canary:.4g}{unit}")
         if options.ratio is None:
             return passed(f"{canary:.4g}{unit}, expected {self._expected()}")
+
         stable = await self._query(queries.stable, at)
         if stable is None or math.isinf(stable):  # no ratio to infinity is meaningful
             got = "no data" if stable is None else f"{stable:g}"
@@ -268,13 +272,14 @@ class PrometheusClient:
     def __init__(
         self, session: aiohttp.ClientSession, url: str, token_file: pathlib.Path | None, access: Access
     ) -> None:
-        """``token_file`` replaces the credentials of ``access``."""
+        """Connects to the Prometheus at ``url``. ``token_file`` replaces the credentials of ``access``."""
         token_file = token_file or access.bearer_token_file
         self._api = PrometheusApi(session, url, dataclasses.replace(access, bearer_token_file=token_file))
         self.name = self._api.name
 
     async def query(self, query: str, at: float | None = None) -> float | None:
-        """None if there is no series. Raises Rejected for an invalid query or result, and Unavailable."""
+        """The value of the query, or None if there is no series. Raises Rejected for an invalid query or result, and
+        Unavailable."""
         # POST, because a query can be longer than a URL.
         data = await self._api.read("POST", "query", {"query": query} | ({} if at is None else {"time": f"{at:.3f}"}))
         try:
@@ -310,7 +315,7 @@ def _compare(canary: float, stable: float, ratio: Ratio) -> CheckResult:
 
 
 def _is_out_of_limits(result: CheckResult) -> bool:
-    """A check can also fail for a lack of data."""
+    """Whether the check has failed because of its limits. It can also fail for a lack of data."""
     return result.state is CheckState.FAILED and not result.no_data
 
 

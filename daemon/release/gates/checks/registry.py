@@ -55,7 +55,7 @@ class ImageReference:
         return self.digest or self.tag
 
     def with_digest(self, digest: str) -> str:
-        """``registry/repository@sha256:…``"""
+        """The name of the image with this digest: ``registry/repository@sha256:…``."""
         return f"{self.registry}/{self.repository}@{digest}"
 
 
@@ -69,6 +69,7 @@ def parse_image(image: str) -> ImageReference:
     problem = f"expected an image such as registry.example/team/app:1.2 or …@sha256:…, got {image[:100]!r}"
     if len(image) > _MAX_IMAGE_LENGTH:
         raise ValueError(problem)
+
     name, _, digest = image.partition("@")
     first, slash, rest = name.partition("/")
     # The first part is a host only if it has a dot or a port, or is localhost.
@@ -79,11 +80,13 @@ def parse_image(image: str) -> ImageReference:
         registry = DOCKER_HUB
         path = name
     repository, colon, tag = path.partition(":")
+
     registry = DOCKER_HUB if registry in DOCKER_HUB_HOSTS else registry
     if registry == DOCKER_HUB and "/" not in repository:
         repository = f"library/{repository}"
     if not colon and not digest:
         tag = "latest"
+
     is_valid = _HOST.fullmatch(registry) and _REPOSITORY.fullmatch(repository)
     if not is_valid or (colon and not _TAG.fullmatch(tag)) or ("@" in image and not is_digest(digest)):
         raise ValueError(problem)
@@ -98,7 +101,7 @@ _MANIFESTS = ("application/vnd.oci.image.manifest.v1+json", "application/vnd.doc
 _ACCEPT = ", ".join((*_INDEXES, *_MANIFESTS))
 
 _MAX_MANIFEST_BYTES = 4 * 1024 * 1024
-"""The specification requires that registries accept manifests of this size."""
+"""The largest manifest that is read. The specification requires that registries accept manifests of this size."""
 _MAX_BLOB_BYTES = 1024 * 1024
 _MAX_TOKEN_BYTES = 64 * 1024
 _MAX_REFERRERS = 20
@@ -169,7 +172,10 @@ def find_login(logins: Mapping[str, Login], reference: ImageReference) -> Login 
 
 
 def _is_login_for(key: str, reference: ImageReference) -> bool:
-    """In a host such as ``*.dkr.ecr.*.amazonaws.com``, a wildcard stays within one part. The ports must be equal."""
+    """Whether the login with this key applies to the image.
+
+    In a host such as ``*.dkr.ecr.*.amazonaws.com``, a wildcard stays within one part. The ports must be equal.
+    """
     host, _, path = key.partition("/")
     if path and not f"{reference.repository}/".startswith(f"{path}/"):
         return False
@@ -246,7 +252,8 @@ class RepositoryAccess:
         return bool(self.headers)
 
     async def request(self, method: str, path: str, max_bytes: int) -> HttpResponse:
-        """Raises AccessDeniedError if the registry asks for credentials that do not exist."""
+        """Sends a request, and repeats it with credentials if the registry asks for them. Raises AccessDeniedError if
+        those credentials do not exist."""
         url = self._api.joinpath(*path.split("/"))
         what = f"registry {self._reference.registry}"
         answer = await self._send(
@@ -301,6 +308,7 @@ class RepositoryAccess:
             url = yarl.URL(parameters.get("realm", "")).update_query(query)
         except ValueError as error:
             raise errors.Rejected(f"{what}: the realm is not a URL") from error
+
         answer = await self._send(method="GET", url=url, what=what, headers=headers, max_bytes=_MAX_TOKEN_BYTES)
         if answer.status in {401, 403}:
             why = "the credentials were not accepted" if login else "it requires credentials, and none are configured"
@@ -309,6 +317,7 @@ class RepositoryAccess:
             raise http_responses.error_for_status(
                 f"{what}: HTTP {answer.status}", answer.status, answer.headers, self._clock
             )
+
         document = answer.json(what)
         token = lenient.at(document, "token") or lenient.at(document, "access_token")
         if not isinstance(token, str) or not token.isascii() or not token.isprintable():
@@ -333,7 +342,8 @@ class RegistryClient:
         self._options = options
 
     async def read_digest(self, reference: ImageReference) -> str:
-        """Raises ImageNotFoundError, AccessDeniedError, or an ExternalError if the registry gives no usable answer."""
+        """The digest of the image. Raises ImageNotFoundError, AccessDeniedError, or an ExternalError if the registry
+        gives no usable answer."""
         access = self._access(reference)
         # Docker Hub does not count HEAD as a pull.
         answer = await access.request("HEAD", f"manifests/{reference.version}", _MAX_MANIFEST_BYTES)
@@ -378,7 +388,7 @@ class RegistryClient:
         return False
 
     async def _read_optional(self, access: RepositoryAccess, reference: ImageReference, path: str) -> Mapping[str, Any]:
-        """Empty if the registry does not have this path."""
+        """The JSON object at this path of the repository. Empty if the registry does not have the path."""
         try:
             answer = await access.request("GET", path, _MAX_MANIFEST_BYTES)
         except AccessDeniedError as error:

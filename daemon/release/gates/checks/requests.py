@@ -33,7 +33,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> Reque
 
 
 class RequestsCheck:
-    """Implements ``Check``."""
+    """The ``Check`` that compares the failed requests of canary and stable, as the detection counts them."""
 
     timeout = 5.0
 

@@ -55,7 +55,8 @@ class ResolvedImages:
     problems: list[str] = dataclasses.field(default_factory=list)
     error: errors.ExternalError | None = None
     denials: list[str] = dataclasses.field(default_factory=list)
-    """Pullback has other credentials than the kubelet, so a denial says nothing about an image."""
+    """The images to which access was denied. Pullback has other credentials than the kubelet, so a denial says nothing
+    about an image."""
 
     def find_failure(self) -> CheckResult | None:
         """The result if an image has a problem or access is denied. Otherwise raises any error of a registry."""

@@ -42,14 +42,14 @@ KIND = "signature"
 
 _MAX_OUTPUT_BYTES = 64 * 1024
 _MAX_LIST_BYTES = 1024 * 1024
-"""Each keyless signature takes some KiB."""
+"""The most bytes that are kept of cosign's list of verified signatures. Each keyless signature takes some KiB."""
 # See "Exit codes" in the documentation of cosign: no signature, no such tag, no matching signature, and since v2 a
 # signature without a certificate. All other codes (network, invalid key, invalid option) say nothing about the image.
 _NOT_SIGNED_CODES = frozenset({10, 11, 12, 13})
 _NO_BUNDLE_MATCHES = "no matching attestations"
-"""cosign 3 reports this, with the exit code 1, if no signature in its own format is valid."""
+"""The error that cosign 3 reports, with the exit code 1, if no signature in its own format is valid."""
 _SIGNATURE_TYPES = frozenset({"cosign container image signature", "https://sigstore.dev/cosign/sign/v1"})
-"""In the formats of cosign 2 and 3. An attestation has the type of its predicate."""
+"""The types of a signature in the formats of cosign 2 and 3. An attestation has the type of its predicate."""
 _NOT_SIGNED_OUTPUT = re.compile(
     rf"no matching signatures|no signatures found|none of the expected identities matched|{_NO_BUNDLE_MATCHES}"
 )
@@ -125,7 +125,7 @@ def build(name: str, options: Options, dependencies: CheckDependencies) -> Signa
 
 
 class SignatureCheck:
-    """Implements ``Check``."""
+    """The ``Check`` that runs ``cosign verify`` for each image of the revision."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options
@@ -170,6 +170,7 @@ class SignatureCheck:
         options = self._options
         reference = parse_image(image.image)
         arguments = [options.cosign, "verify"]
+
         if options.key is not None:
             arguments.append(f"--key={options.key}")
         else:
@@ -178,6 +179,7 @@ class SignatureCheck:
                 arguments.append(f"--certificate-identity={options.identity}")
             else:
                 arguments.append(f"--certificate-identity-regexp={options.identity_regexp}")
+
         if options.trusted_root is not None:
             arguments.append(f"--trusted-root={options.trusted_root}")
         if not options.transparency_log:
@@ -212,12 +214,14 @@ async def _find_mismatch(arguments: list[str], image: ImageDigest, home: str) ->
 
 
 def _has_signature(verified: bytes) -> bool:
-    """``verified`` is the list that cosign prints. Raises ValueError."""
+    """Whether ``verified``, the list that cosign prints, has a signature and not only attestations. Raises
+    ValueError."""
     return any(text(at(one, "critical", "type")) in _SIGNATURE_TYPES for one in sequence(json_reader.loads(verified)))
 
 
 def _copy_docker_config(source: pathlib.Path, target: pathlib.Path, images: Sequence[str]) -> None:
-    """cosign knows no wildcards and no prefixes of paths, so such logins get an entry for each repository."""
+    """Copies the Docker configuration for cosign. It knows no wildcards and no prefixes of paths, so such logins get an
+    entry for each repository."""
     document = json.loads(source.read_bytes())
     logins = read_docker_config(source)
     for reference in map(parse_image, images):
@@ -245,7 +249,8 @@ async def _home_directory(docker_config: pathlib.Path | None, images: Sequence[s
 
 
 async def _run_program(arguments: list[str], home: str) -> tuple[int, bytes, bytes]:
-    """The exit code, and the ends of its output and its errors. A cancellation kills the program and its children."""
+    """Runs a program, and returns its exit code and the ends of its output and its errors. A cancellation kills the
+    program and its children."""
     environment = {name: os.environ[name] for name in _ENVIRONMENT if name in os.environ}
     process = await asyncio.create_subprocess_exec(
         *arguments,
@@ -256,6 +261,7 @@ async def _run_program(arguments: list[str], home: str) -> tuple[int, bytes, byt
         stderr=asyncio.subprocess.PIPE,
         start_new_session=True,
     )
+
     try:
         verified, output = await asyncio.gather(
             _read_end(process.stdout, _MAX_LIST_BYTES), _read_end(process.stderr, _MAX_OUTPUT_BYTES)

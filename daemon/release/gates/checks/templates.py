@@ -21,12 +21,19 @@ VARIABLES = (
     "namespace", "name", "workload", "primary", "service", "canary_service", "stable_service", "revision", "template",
     "version", "weight", "window",
 )  # fmt: skip
-"""``namespace``: of the pods. ``primary``: the stable workload. ``revision``: as Flagger names it, empty until it does
-(at confirm-rollout). ``template``: a hash of the pod template. ``version``: the version label of the pods, or else
-their image tag. ``weight``: percent. ``window``: a duration in the format of Prometheus, such as ``90s``."""
+"""The names of all variables.
+
+- ``namespace``: that of the pods.
+- ``primary``: the stable workload.
+- ``revision``: as Flagger names it, and empty until it does (at confirm-rollout).
+- ``template``: a hash of the pod template.
+- ``version``: the version label of the pods, or else their image tag.
+- ``weight``: in percent.
+- ``window``: a duration in the format of Prometheus, such as ``90s``.
+"""
 
 SAMPLE = dict.fromkeys(VARIABLES, "x-x") | {"weight": "5", "window": "60s"}
-"""Values for the validation of the configuration."""
+"""A sample value of each variable, for the validation of the configuration."""
 
 _UNKNOWN = {
     "version": "$version is not known: the pods have no version label, and their image has no tag",
@@ -40,8 +47,9 @@ _NAMES = "|".join(VARIABLES)
 _VARIABLE = re.compile(rf"(?P<escape>\$)?\$(?:\{{(?P<braced>{_NAMES})\}}|(?P<plain>{_NAMES})(?![A-Za-z0-9_]))")
 
 _MAX_LEVELS = 60
+"""How deeply the values of a document can be nested."""
 _MAX_VALUES = 5_000
-"""Limits for documents. With YAML aliases, a small file can contain very many values."""
+"""The most values in a document. With YAML aliases, a small file can contain very many values."""
 
 
 # -- validation of the configuration
@@ -118,7 +126,8 @@ def _read_unchecked(target: CheckTarget) -> dict[str, str]:
 
 
 def format_prometheus_duration(seconds: float) -> str:
-    """At least ``1ms``, because Prometheus accepts no window of length 0."""
+    """Formats seconds as a duration of Prometheus. The result is at least ``1ms``, because Prometheus accepts no window
+    of length 0."""
     milliseconds = max(1, math.ceil(seconds * 1000))
     return f"{milliseconds // 1000}s" if milliseconds % 1000 == 0 else f"{milliseconds}ms"
 

@@ -49,7 +49,7 @@ _COMMIT = re.compile(r"[0-9a-f]{40}")
 _RUNS_PER_PAGE = 100
 _MAX_PAGES = 10
 _MAX_PAGE_BYTES = 8 * 1024 * 1024
-"""Each check run contains its output."""
+"""The largest page of check runs that is read. Each check run contains its output."""
 _MAX_NAMED_CHECKS = 10
 _MAX_REDIRECTS = 3
 _ACCESS_PROBLEMS = {
@@ -115,7 +115,7 @@ class _FailedError(Exception):
 
 
 class WorkflowCheck:
-    """Implements ``Check``."""
+    """The ``Check`` that finds the commit of a revision, and reads its check runs from GitHub."""
 
     def __init__(self, options: Options, dependencies: CheckDependencies) -> None:
         self._options = options
@@ -212,7 +212,8 @@ class GitHubClient:
         return mapping(answer.json(self._name))
 
     async def _get(self, url: yarl.URL, headers: dict[str, str]) -> HttpResponse:
-        """GitHub redirects if a repository was renamed or transferred. The token goes to no other host."""
+        """Sends a GET request, and follows redirects on the same host, so that the token goes to no other one. GitHub
+        redirects if a repository was renamed or transferred."""
         tls = True if self._options.ca_file is None else await asyncio.to_thread(self._build_tls)
         for _ in range(_MAX_REDIRECTS + 1):
             answer = await send(
@@ -225,7 +226,8 @@ class GitHubClient:
         raise errors.Rejected(f"{self._name}: more than {_MAX_REDIRECTS} redirects")
 
     def _build_tls(self) -> ssl.SSLContext:
-        """``ca_file`` can be meant for the registry only, so the certificates of the system stay."""
+        """A TLS context that trusts ``ca_file`` in addition to the certificates of the system. ``ca_file`` can be meant
+        for the registry only."""
         context = trust.create_context()
         try:
             context.load_verify_locations(self._options.ca_file)
@@ -245,7 +247,8 @@ class GitHubClient:
 
 
 def _is_rate_limit(answer: HttpResponse) -> bool:
-    """Secondary rate limits also answer 403 (docs.github.com, "Rate limits for the REST API")."""
+    """Whether GitHub has refused the request because of a rate limit. Secondary rate limits also answer 403
+    (docs.github.com, "Rate limits for the REST API")."""
     headers = answer.headers
     return (
         answer.status == 429
@@ -271,7 +274,8 @@ def _is_replaced(run: dict[str, Any], runs: list[dict[str, Any]]) -> bool:
 
 
 def _evaluate(runs: list[dict[str, Any]], names: tuple[str, ...], accept: tuple[str, ...], commit: str) -> CheckResult:
-    """All check runs with these names must have passed. Several workflows can have jobs with the same name."""
+    """The result for these check runs: it passes if all runs with these names have passed. Several workflows can have
+    jobs with the same name."""
     required = [run for run in runs if run.get("name") in names and not _is_replaced(run, runs)]
     ended = [run for run in required if run.get("status") == "completed"]
     bad = [run for run in ended if run.get("conclusion") not in (*accept, *_NOT_RUN)]
@@ -280,6 +284,7 @@ def _evaluate(runs: list[dict[str, Any]], names: tuple[str, ...], accept: tuple[
         more = f" and {len(bad) - 1} more" if len(bad) > 1 else ""
         got = f"{first.get('conclusion')} ({first.get('html_url')}){more}"
         return failed(f"expected check {first.get('name')} of {commit} to be {' or '.join(accept)}, got {got}")
+
     missing = [name for name in names if all(run.get("name") != name for run in required)]
     if missing:
         existing = sorted({str(run.get("name")) for run in runs})[:_MAX_NAMED_CHECKS]
@@ -287,6 +292,7 @@ def _evaluate(runs: list[dict[str, Any]], names: tuple[str, ...], accept: tuple[
             f"expected check {', '.join(missing)} of {commit}, which has not started; "
             f"existing checks: {', '.join(existing) or 'none'}"
         )
+
     pending = [run for run in required if run.get("status") != "completed"]
     if pending:
         first = pending[0]

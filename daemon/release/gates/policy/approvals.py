@@ -16,7 +16,8 @@ from daemon.util.parsing import formats
 def evaluate_approval(
     canary: Canary, record: CanaryRevision | None, policy: PromotionPolicy, now: datetime.datetime, tolerance: float
 ) -> Decision:
-    """APPROVED, or what is missing and the command to approve. ``tolerance`` is the clock difference in seconds."""
+    """Decides whether the revision is approved. The result is APPROVED, or says what is missing and has the command to
+    approve. ``tolerance`` is the clock difference in seconds."""
     approval = canary.approval
     command = pullback_command("approve", canary.ref, "--reason ...")
     if approval is None:
@@ -29,16 +30,19 @@ def evaluate_approval(
             f"the approval is for revision {approval.revision or '(none)'}, not for {canary.revision or '(unknown)'}: "
             f"{command}",
         )
+
     people = current_approvers(approval, record, tolerance)
     if not people:
         is_used = bool(_earlier_approvers(approval, record, tolerance))
         origin = "was used for an earlier promotion" if is_used else "is older than this analysis of the revision"
         return _refuse(Reason.APPROVAL_USED, f"the approval {origin}: {command}")
+
     expires_at = approval_expiry(approval, record, policy.expires)
     if expires_at is None:
         return _refuse(Reason.STATE_UNKNOWN, "the expiry of the approval is not known yet")
     if expires_at <= now:
         return _refuse(Reason.APPROVAL_EXPIRED, f"the approval expired at {expires_at:%Y-%m-%d %H:%M:%SZ}: {command}")
+
     if len(people) < policy.approvals:
         detail = f"{len(people)} of {policy.approvals} people have approved ({', '.join(people)}): {command}"
         return _refuse(Reason.APPROVAL_MISSING, detail)
@@ -70,7 +74,8 @@ def _earlier_approvers(approval: Approval, record: CanaryRevision | None, tolera
 
 
 def approval_expiry(approval: Approval, record: CanaryRevision | None, max_age: float) -> datetime.datetime | None:
-    """The time that the approval states, at most ``max_age`` seconds after it was first observed.
+    """When the approval expires: at the time that it states, but at most ``max_age`` seconds after it was first
+    observed.
 
     ``None`` if neither time is known yet.
     """

@@ -35,18 +35,20 @@ from daemon.util.parsing.text import utf8_prefix
 _MIN_WINDOW_SECONDS = 60.0
 _MAX_SOAK_TOLERANCE_SECONDS = 2.0
 _SAMPLE_WAIT = datetime.timedelta(minutes=3)
-"""From the last verdict. The leader ends the wait sooner, unless it is gone or cannot write."""
+"""How long after the last verdict a gate waits for the detection to read the requests at a new weight. The leader ends
+the wait sooner, unless it is gone or cannot write."""
 _REFUSALS = {
     Cause.PERSON: (Verdict.PAUSE, Reason.PAUSED),
     Cause.ALERT: (Verdict.PAUSE, Reason.ALERT_PAUSES),
     Cause.PENDING_CHECK: (Verdict.IGNORE, Reason.CHECK_RUNNING),
 }
-"""For the causes that have a reason of their own in the records of the gates."""
+"""The verdict and the reason of a closed gate, for the causes that have a reason of their own in the records of the
+gates."""
 _SHOWN_AGE_SECONDS = 60.0
-"""A result that is older is shown with its age."""
+"""A result that is older than this is shown with its age."""
 _MAX_NAMED_RESULTS = 20
 _MIN_RESULT_BYTES = 40
-"""If an answer has less space for each result, it shows only the names of the checks."""
+"""If an answer has less space than this for each result, it shows only the names of the checks."""
 
 
 # -- the gates
@@ -144,7 +146,8 @@ def find_blocker(snapshot: GateSnapshot) -> GateAnswer | None:
 
 
 def repeat_recorded(snapshot: GateSnapshot, webhook_type: WebhookType) -> GateAnswer:
-    """The daemon's last answer, for a reader who does not know its stages, checks and approvals."""
+    """The last answer of this gate that the daemon has recorded, for a reader who does not know the daemon's stages,
+    checks and approvals."""
     is_increase = webhook_type in {WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION}
     blocker = _check_limit(snapshot) if is_increase else _check_rollback(snapshot)
     gate = snapshot.record.gate(webhook_type) if snapshot.record is not None else None
@@ -240,7 +243,8 @@ def _check_limit(snapshot: GateSnapshot) -> GateAnswer | None:
 
 
 def _check_sample(snapshot: GateSnapshot) -> GateAnswer | None:
-    """The verdict on an earlier step says nothing about this one (invariant 23)."""
+    """Closes the gate until the detection has read the requests at the present weight. The verdict on an earlier step
+    says nothing about this one (invariant 23)."""
     check = snapshot.record.detection if snapshot.record is not None else None
     weight = snapshot.weight or 0.0
     if check is None or check.verdict.sampled_weight is None or not exceeds(weight, check.verdict.sampled_weight):
@@ -252,7 +256,8 @@ def _check_sample(snapshot: GateSnapshot) -> GateAnswer | None:
 
 
 def _check_step_weight(snapshot: GateSnapshot) -> GateAnswer | None:
-    """From a weight that is not in ``stepWeights``, Flagger continues with 100%, and asks no promotion gate before."""
+    """Closes the gate at a weight that is not in ``stepWeights``. From such a weight, Flagger continues with 100%, and
+    asks no promotion gate before."""
     canary = snapshot.canary
     weight = snapshot.weight
     if not (canary.uses_step_weights and canary.weight_steps) or weight is None or is_same_weight(weight, 0):
@@ -269,7 +274,7 @@ def _check_step_weight(snapshot: GateSnapshot) -> GateAnswer | None:
 
 
 def _check_approval_webhook(snapshot: GateSnapshot) -> GateAnswer | None:
-    """If an approval is required but the Canary has no webhook for it, the last increase stays closed."""
+    """Closes the gate of the last increase if an approval is required, but the Canary has no webhook for it."""
     canary = snapshot.canary
     required = snapshot.profile.promotion.approvals if snapshot.profile is not None else 0
     if (
@@ -300,10 +305,12 @@ def _check_soak(snapshot: GateSnapshot) -> GateAnswer | None:
         return closed_as_unknown("the weight on the routes is unknown, so the soak time is unknown")
     if stages.find_stage(profile.stages, snapshot.weight) is None:
         return None
+
     has_no_requests = snapshot.canary.is_by_pipeline and snapshot.unreached
     is_skipped = _is_soak_skipped(snapshot, snapshot.weight)
     if has_no_requests or (not snapshot.canary.has_controller and is_skipped):
         return None  # without a controller, the record starts with the first requests
+
     if snapshot.record is None:
         return closed_as_unknown(_describe_missing_record(snapshot.canary))
     soak = stages.find_served_soak(
@@ -382,7 +389,7 @@ def _check_failures(results: Iterable[CheckStatus], now: datetime.datetime) -> G
 
 
 def _check_results(results: Sequence[CheckStatus], now: datetime.datetime) -> GateAnswer | None:
-    """Closed if a check has failed, is running or cannot decide."""
+    """Closes the gate if a check has failed, is running or cannot decide."""
     failed = _check_failures(results, now)
     if failed is not None:
         return failed

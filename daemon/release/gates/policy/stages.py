@@ -56,7 +56,11 @@ def find_soak(
 def find_served_soak(
     canary: Canary, profile: GateProfile, record: CanaryRevision, weight: float, now: datetime.datetime
 ) -> Soak | None:
-    """Like ``find_soak``. At 0%, only opt-in rules reach the canary, and they open after its first checks."""
+    """The soak at ``weight``, as ``find_soak`` gives it, but with two corrections.
+
+    At 0%, only opt-in rules reach the canary, and they open after its first checks, so the soak begins then. A stage
+    that the canary has served before a strike has no time left.
+    """
     weights = record.weights
     if weights and not weight and profile.first_checks:
         accepted_at = _find_last_pass(profile, record) if canary.has_controller else find_acceptance(record)
@@ -78,7 +82,8 @@ def _find_last_pass(profile: GateProfile, record: CanaryRevision) -> datetime.da
 
 
 def _has_passed_before_strike(stages: Sequence[Stage], stage: Stage, record: CanaryRevision) -> bool:
-    """A strike sends the canary through its steps again. A stage that it has served and left needs no second soak."""
+    """Whether the canary has served and left this stage before a strike. A strike sends the canary through its steps
+    again, and such a stage needs no second soak."""
     verdict = read_verdict(record)
     weights = record.weights
     times = [strike.at for strike in verdict.strikes] + [recovery.cut_at for recovery in verdict.memory.recoveries]

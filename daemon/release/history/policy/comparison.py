@@ -20,7 +20,8 @@ def count(counters: RequestCounters | EndpointCounters) -> Counts:
 
 
 def build_rows(canary: RequestCounters, stable: RequestCounters, earlier: Iterable[Row]) -> tuple[Row, ...]:
-    """``earlier`` has the requests that another leader has counted."""
+    """The rows of the comparison: the total, and then the endpoints that differ most. ``earlier`` has the requests that
+    another leader has counted."""
     rows = {one.endpoint: one for one in earlier}
     of_stable = {one.name: one for one in stable.endpoints}
 
@@ -52,7 +53,8 @@ def _measure_difference(row: Row) -> tuple[float, int]:
 
 
 def add_period(course: tuple[Period, ...], period: Period) -> tuple[Period, ...]:
-    """Joins the two periods that are shortest for their age, so that the last minute of a long release stays exact."""
+    """Appends a period to the course. Above ``MAX_PERIODS``, joins the two periods that are shortest for their age, so
+    that the last minute of a long release stays exact."""
     periods = [*course[-MAX_PERIODS:], period]
     if len(periods) > MAX_PERIODS:
 

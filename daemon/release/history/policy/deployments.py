@@ -24,13 +24,15 @@ class Deployment(NamedTuple):
     entry: RecordedVersion
     replaced: RecordedVersion
     workload: Workload
-    """Its record has this template. The log has the one of a Rollout's ReplicaSet."""
+    """The workload with the template that the deployment's record gets. The log has the template of a Rollout's
+    ReplicaSet."""
 
 
 def find(
     canary: Canary, workload: Workload | None, records: Iterable[CanaryRevision], since: datetime.datetime
 ) -> Deployment | None:
-    """``workload`` has the template of stable. A bake that has begun before ``since`` is over."""
+    """Finds the deployment that still needs a record, if there is one. ``workload`` has the template of stable. A bake
+    that has begun before ``since`` is over."""
     if workload is None or canary.phase not in _BETWEEN_RELEASES:
         return None
     # The log can be a moment behind the cluster.

@@ -22,7 +22,7 @@ _MAX_KEY_LENGTH = 80
 _MAX_PENDING = 200
 
 _PRIORITY = {EntryKind.STAGE: 1, EntryKind.ACTION: 2, EntryKind.PHASE: 2}
-"""Entries of kinds with a low priority are deleted first. The default is 0."""
+"""The priority of each kind of entry, by default 0. Entries with a low priority are deleted first."""
 
 _SEPARATORS = frozenset({EntryKind.STAGE, EntryKind.PHASE})
 """After an entry of these kinds, repeated entries are listed again."""
@@ -63,7 +63,7 @@ def _limit_key(key: str) -> str:
 
 
 def merge_entries(entry: TimelineEntry, repeated: TimelineEntry) -> TimelineEntry:
-    """One entry for both, with the latest text and the sum of the counts."""
+    """Merges an entry and its repetition into one, with the latest text and the sum of the counts."""
     last = _last_time(entry)
     repeated_last = _last_time(repeated)
     text = repeated.text if repeated_last >= last else entry.text
@@ -103,16 +103,18 @@ class PendingEntries:
 
 
 def merge_pending(first: PendingEntries, second: PendingEntries) -> PendingEntries:
-    """Both in their order. Repeated entries are counted."""
+    """Joins two sets of pending entries, in their order. Repeated entries are counted."""
     entries: dict[tuple[EntryKind, str], TimelineEntry] = {}
     for entry in (*first.entries, *second.entries):
         key = entry.kind, entry.key
         entries[key] = merge_entries(entries[key], entry) if key in entries else entry
+
     gates: dict[tuple[str, bool, str], GateRecord] = {}
     for gate in (*first.gates, *second.gates):
         # The latest answer must be the last one, because it is the present state of the gate.
         same = gates.pop((gate.hook, gate.opened, gate.reason), None)
         gates[gate.hook, gate.opened, gate.reason] = dataclasses.replace(gate, at=same.at if same else gate.at)
+
     checks = {(check.gate, check.name): check for check in (*first.checks, *second.checks)}
     digests = {digest.image: digest for digest in (*first.digests, *second.digests)}
     return PendingEntries(
@@ -160,7 +162,8 @@ class Tone(enum.StrEnum):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Marker:
-    """``label`` has a few words; ``text`` is the entry of the timeline."""
+    """An entry of the timeline as a chart shows it. ``label`` has a few words, and ``text`` is the text of the
+    entry."""
 
     at: datetime.datetime
     lane: Lane
