@@ -16,7 +16,8 @@ class CanaryQueue(Protocol):
 
 
 class EventHandlers:
-    """Listens to the store after every resource has been listed, because decisions need all objects (invariant 8)."""
+    """Passes the changes in the store to the queues. It listens only after every resource has been listed, because
+    decisions need all objects (invariant 8)."""
 
     def __init__(
         self,
@@ -38,7 +39,8 @@ class EventHandlers:
         self._observer = observer
 
     def handle_sync(self) -> None:
-        """Called when every resource has been listed. Continues all unfinished work (invariant 5)."""
+        """Begins to listen, and continues all unfinished work (invariant 5). Called when every resource has been
+        listed."""
         self._store.listeners.append(self)
         for record in self._store.all_records():
             if not record.is_finished:
@@ -58,7 +60,7 @@ class EventHandlers:
                 self._observer.reconcile_failed(ref, error)
 
     def handle_deleted_record(self, ref: CanaryRef, name: str) -> None:
-        """Deleting the record of an active rollback ends the rollback."""
+        """Ends the active rollback if the deleted record is its own."""
         state = self._states.get(ref)
         if state is not None and state.record_name == name:
             state.end_rollback()

@@ -34,15 +34,16 @@ from daemon.util.concurrency import conflicts
 from daemon.util.concurrency.ranks import Rank, ranked
 
 _MAX_ROUTE_WRITES = 32
-"""Simultaneous writes to the routes of one canary. The other connections stay free for other rollbacks."""
+"""The most simultaneous writes to the routes of one canary. The other connections stay free for other rollbacks."""
 
 _ABORT_WAIT_SECONDS = 0.3
 """The longest wait of the routes for the answer to an abort. Before it, the controller would undo their write."""
 _ITERATIONS_OF_WRITE = 2
-"""Of the event loop, until a write has left: the client and aiohttp each start a task for it."""
+"""The iterations of the event loop until a write has left: the client and aiohttp each start a task for it."""
 _SLOW_STEP_SECONDS = 0.25
 _HAND_OVER_SECONDS = 3.0
-"""For all attempts to give restored fields back. The next rollback of this canary waits for the end of the pass."""
+"""The time limit for all attempts to give restored fields back. The next rollback of this canary waits for the end of
+the pass."""
 
 _RANKS: dict[type[Step], Rank] = {
     AbortRollout: Rank.TRAFFIC,
@@ -86,8 +87,9 @@ class Executor:
         *,
         confirm: Callable[[Step], Awaitable[None]],
     ) -> PlanResult:
-        """Calls ``handle_result`` as soon as a step ends, so that an alert is answered before the slowest step ends.
+        """Executes the steps of the plan, and returns their results.
 
+        It calls ``handle_result`` as soon as a step ends, so that an alert is answered before the slowest step ends.
         While only steps are left that move no traffic, it calls ``while_waiting``, which returns the seconds until its
         next call. ``confirm`` precedes each step, and its error fails the step.
         """
@@ -118,11 +120,13 @@ class Executor:
         aborts = [loop.create_task(execute_step(step)) for step in plan.steps if isinstance(step, AbortRollout)]
         urgent = [*aborts, *(loop.create_task(execute_with_limit(step)) for step in routes[1:])]
         rest = [loop.create_task(execute_after_routes(step)) for step in others]
+
         try:
             await wait_for_abort()
             # A task would start one iteration of the event loop later.
             results = [await execute_step(step) for step in routes[:1]]
             results += [await task for task in urgent]
+
             seconds = _SLOW_STEP_SECONDS
             while rest and while_waiting is not None and (await asyncio.wait(rest, timeout=seconds))[1]:
                 seconds = max(_SLOW_STEP_SECONDS, await while_waiting())
@@ -189,7 +193,8 @@ class Executor:
         await self._hand_over_restored(step)
 
     async def _hand_over_restored(self, step: SetRouteToZero | RestoreRoute) -> None:
-        """A server-side apply removes only the fields of its own tool, so restored ones must not wait for a leader."""
+        """Gives up the ownership of the fields that a step has restored. A server-side apply removes only the fields of
+        its own tool, so restored ones must not wait for a leader."""
         route = self._store.route(step.patch.route)
         if isinstance(step, SetRouteToZero) or route is None or route.controller_owner:
             return
@@ -202,7 +207,8 @@ class Executor:
                 await conflicts.retry(attempt, pause=0.1, after=errors.Unavailable)
 
     async def _update_record(self, record: Rollback, status_patch: StatusPatch) -> Rollback:
-        """Raises Conflict if another replica has changed the progress of the rollback since the plan was made.
+        """Updates the status of the record. Raises Conflict if another replica has changed the progress of the rollback
+        since the plan was made.
 
         The leader writes evidence, cleanup and notices into the same record. A conflict with these writes needs no new
         plan, so the update is sent again.
@@ -228,7 +234,8 @@ class Executor:
 
 
 async def _cancel(tasks: list[asyncio.Task[StepResult]]) -> None:
-    """If the pass is cancelled, its steps are cancelled, too."""
+    """Cancels the steps that still run, and waits for their end. If a pass is cancelled, its steps are cancelled,
+    too."""
     running = [task for task in tasks if not task.done()]
     for task in running:
         task.cancel()

@@ -21,7 +21,8 @@ from daemon.rollback.policy.rollback_records import next_record_name
 from daemon.util import errors
 
 _SETTLE_SECONDS = 1.0
-"""Until records of other replicas are in the store: the failure can be the result of an alert."""
+"""How long the task waits until the records of other replicas are in the store: the failure can be the result of an
+alert."""
 _EVENTS_SECONDS = 5.0
 """How long the page waits for the Events with its reason."""
 _SLOW_RECORD_SECONDS = 60.0
@@ -29,7 +30,7 @@ _SLOW_RECORD_SECONDS = 60.0
 
 
 class ControllerFailureTask(Task):
-    """Implements ``LeaderTask``."""
+    """The ``LeaderTask`` that creates a ``Rollback`` for a revision that its controller has failed."""
 
     name = "controller-failure"
 
@@ -61,10 +62,12 @@ class ControllerFailureTask(Task):
         revision = find_current(self._store.revisions(ref), canary)
         if revision is None or not self._is_unrecorded(canary):
             return None
+
         leadership.check()
         now = self._clock.now()
         failure = failure_reason.find_failure(canary, record=revision, events=events, now=now, redact=self._redact)
         reason = failure_reason.describe(failure, canary, revision)
+
         can_be_own = canary.is_own_abort or failure.kind in {FailureKind.WEBHOOK, FailureKind.UNKNOWN}
         # If this revision never had a weight, Pullback's zero is that of an earlier rollback.
         if self._has_own_zero(canary) and (can_be_own or not failure_reason.had_no_users(canary, revision)):
@@ -74,6 +77,7 @@ class ControllerFailureTask(Task):
             if can_be_own:
                 failure = ControllerFailure(FailureKind.UNKNOWN)
                 reason = f"{canary.controller} has failed the revision; no record says why Pullback had set it to 0%"
+
         record = NewRollback(
             namespace=ref.namespace,
             name=next_record_name(canary, self._store.records(ref), dry_run=self._dry_run),
@@ -94,7 +98,8 @@ class ControllerFailureTask(Task):
         return None
 
     async def _read_events(self, ref: CanaryRef) -> Sequence[Event]:
-        """Empty after a failed read. The record closes the remaining paths, so it must not wait while one is open."""
+        """The Events that can explain the failure. Empty after a failed read. The record closes the remaining paths, so
+        it must not wait while one is open."""
         canary = self._store.canary(ref)
         if canary is None:
             return ()

@@ -20,17 +20,17 @@ from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.util import errors
 
 _MAX_ROUTES = 8
-"""For one decision. A controller or a chart sets the same weight in all of its routes."""
+"""The most routes that are read for one decision. A controller or a chart sets the same weight in all of its routes."""
 _SURVEY_SECONDS = 1.0
 _SURVEY_READ_SECONDS = 0.9
 _SURVEY_CONCURRENCY = 4
 _LASTING_ERRORS = (errors.Rejected, errors.Unreadable)
-"""No later read can succeed either."""
+"""The errors after which no later read can succeed either."""
 
 
 @dataclasses.dataclass(frozen=True, kw_only=True)
 class LiveReader:
-    """Each ``read`` method raises ExternalError if an object stays unknown."""
+    """Refreshes the store from the API server. Each ``read`` method raises ExternalError if an object stays unknown."""
 
     store: Store
     routes: protocols.RouteClient
@@ -41,18 +41,20 @@ class LiveReader:
     read_deployment: Callable[[str, str], Awaitable[Workload]]
 
     async def read(self, ref: CanaryRef) -> None:
-        """The canary's object, its routes, the Deployments of both versions, its open records and its freeze."""
+        """Reads the canary's object, its routes, the Deployments of both versions, its open records and its freeze."""
         if (canary := self.store.canary(ref)) is not None:
             await _complete([*self._release_reads(canary), *self._other_reads(canary), self.read_freeze(ref.namespace)])
             await self.store.wait_for_updates(ref)
 
     async def read_before_end(self, ref: CanaryRef) -> None:
-        """``read`` for the end of a release. An object that can never be read counts as the cache has it."""
+        """Reads like ``read``, for the end of a release. An object that can never be read counts as the cache has
+        it."""
         with contextlib.suppress(*_LASTING_ERRORS):
             await self.read(ref)
 
     async def read_freeze(self, namespace: str) -> None:
-        """A pipeline's own Role can lack this permission. For the daemon, its watch reports that."""
+        """Reads the ``Freeze`` of a namespace, and ignores a refusal. A pipeline's own Role can lack this permission.
+        For the daemon, its watch reports that."""
         with contextlib.suppress(errors.Rejected):
             await self.store.refresh(self.store.freeze(namespace), partial(self.freezes.read, namespace))
 
@@ -63,7 +65,8 @@ class LiveReader:
         await self.store.refresh(self.store.record(ref, name), partial(self.rollbacks.read, ref.namespace, name))
 
     def expect_unchanged(self, ref: CanaryRef) -> Callable[[], Awaitable[None]]:
-        """For a plan that was just made. The result reads the canary, and raises Conflict if the plan is outdated.
+        """Returns a function that confirms a plan that was just made. It reads the canary, and raises Conflict if the
+        plan is outdated.
 
         An object that can never be read must not keep a rollback from ending, so its cached version counts. A canary
         that the cache lacks can have a new route object of any kind.
@@ -83,7 +86,7 @@ class LiveReader:
         await self.store.wait_for_updates(ref)
 
     async def find_outdated(self, refs: Iterable[CanaryRef]) -> set[CanaryRef]:
-        """Of canaries that seemed to have no release, those that have changed, or cannot be read now.
+        """Reads canaries that seemed to have no release, and returns those that have changed or cannot be read now.
 
         For canaries that get no turn in time, the cache counts.
         """
@@ -113,7 +116,7 @@ class LiveReader:
         return self._summarize(canary.ref) != before
 
     def _release_reads(self, canary: Canary) -> Iterator[Awaitable[None]]:
-        """Of the objects that show whether a release runs."""
+        """The reads of the objects that show whether a release runs."""
         if canary.has_controller:
             yield self.store.refresh(canary, partial(self.read_canary, canary.ref))
         else:
@@ -134,7 +137,8 @@ class LiveReader:
             yield store.refresh(revision, partial(self.revisions.read, ref.namespace, revision.name))
 
     def _deployment_reads(self, canary: Canary) -> Iterator[Awaitable[None]]:
-        """That the cache lacks a Deployment of an open release does not mean that it is deleted."""
+        """The reads of the canary's Deployments. That the cache lacks a Deployment of an open release does not mean
+        that it is deleted."""
         namespace = canary.workload_namespace
         known = self.store.workloads(namespace)
         recorded = (service_objects.read_workload(one) for one in self.store.revisions(canary.ref) if not one.is_ended)
@@ -142,7 +146,8 @@ class LiveReader:
             yield self.store.refresh(known.get(name), partial(self.read_deployment, namespace, name))
 
     def _route_reads(self, canary: Canary) -> list[Awaitable[None]]:
-        """The canary's own object is first, then those of its controller, then others with a weight."""
+        """The reads of the canary's routes. Its own object is first, then those of its controller, then others with a
+        weight."""
         own = canary.own_route
         weighted = {one.ref for one in self.store.statuses(canary.backends) if any(path.weighted for path in one.paths)}
 

@@ -23,7 +23,8 @@ from daemon.util import errors, system
 
 REQUESTED_BY = "alertmanager"
 _SIGHTING_INTERVAL = datetime.timedelta(minutes=1)
-"""A pause stores when its alert was last seen. Each update is a write, and polls come every few seconds."""
+"""The shortest time between two updates of when a pause's alert was last seen. Each update is a write, and polls come
+every few seconds."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -44,7 +45,7 @@ class PendingAlert:
             self.answer.set_result(decision)
 
     def fail(self, problem: str) -> None:
-        """The sender must send the alert again."""
+        """Answers the alert with an error, so that the sender must send it again."""
         if not self.answer.done():
             self.answer.set_exception(errors.NotPersisted(problem))
 
@@ -54,11 +55,12 @@ class PendingReplies:
     """The alerts of one pass that wait for a write."""
 
     for_gate: dict[Step, list[tuple[PendingAlert, Decision]]] = dataclasses.field(default_factory=dict)
-    """By the step that adds or removes their pause."""
+    """The alerts that wait for a pause to be added or removed, by the step that does it."""
     for_record: list[tuple[PendingAlert, Decision]] = dataclasses.field(default_factory=list)
-    """These wait until the record of the rollback exists."""
+    """The alerts that wait until the record of the rollback exists."""
     reports: list[Callable[[], None]] = dataclasses.field(default_factory=list)
-    """Calls of the observer. They take as long as the decisions, so they run when the writes are sent (invariant 2)."""
+    """The pending calls of the observer. They take as long as the decisions, so they run when the writes are sent
+    (invariant 2)."""
 
     def report(self) -> None:
         reports = self.reports
@@ -67,7 +69,7 @@ class PendingReplies:
             report()
 
     def answer_step(self, result: StepResult, *, durable: bool) -> None:
-        """Answers the alerts that waited for this step. ``durable``: whether the record of the rollback exists."""
+        """Answers the alerts that waited for this step. ``durable`` says whether the record of the rollback exists."""
         if isinstance(result.step, AddAlertPause | RemoveAlertPause):
             # An object that refuses all annotations has no pause, so the end of an alert needs no write there.
             is_optional = isinstance(result.step, RemoveAlertPause) and not result.step.fingerprints
@@ -84,7 +86,7 @@ class PendingReplies:
         _answer(self.for_record, stored=True, problem="")
 
     def answer_rest(self, *, durable: bool) -> None:
-        """Answers all other alerts at the end of the pass."""
+        """Answers the alerts that still wait at the end of the pass."""
         _answer(self.for_record, stored=durable, problem="the rollback has ended; send the alert again")
         for pending_alerts in self.for_gate.values():
             _answer(pending_alerts, stored=False, problem="the step was not executed; send the alert again")
@@ -119,7 +121,7 @@ class AlertEvaluator:
     def evaluate(
         self, pending_alerts: Sequence[PendingAlert], state: ReconcileState, snapshot: CanarySnapshot
     ) -> PendingReplies:
-        """Answers alerts that need no write. Returns the others."""
+        """Evaluates the alerts of a pass. Answers those that need no write, and returns the others."""
         replies = PendingReplies()
         # Drills come last, so that they find the rollbacks of real alerts.
         for pending in sorted(pending_alerts, key=lambda pending: pending.alert.is_drill):
@@ -131,6 +133,7 @@ class AlertEvaluator:
                 self._observer.reconcile_failed(state.ref, error)
                 pending.fail(f"the alert could not be evaluated: {type(error).__name__}")
                 continue
+
             if not pending.alert.firing:
                 state.remember_resolved(pending.alert.key)
             if decision.reason is Reason.RESOLVED_KEEPS_ROLLBACK:
@@ -138,6 +141,7 @@ class AlertEvaluator:
             replies.reports.append(
                 functools.partial(self._observer.alert_evaluated, pending.source, decision, state.ref, pending.alert)
             )
+
             match decision.verdict:
                 case Verdict.IGNORE | Verdict.PAUSE | Verdict.RESUME:
                     step = _gate_step(snapshot, pending, decision)
@@ -159,7 +163,8 @@ class AlertEvaluator:
         return replies
 
     def _replaces(self, pending: PendingAlert, request: RollbackRequest) -> bool:
-        """A dry run does not prevent a real rollback. The record of the dry run is finished afterwards."""
+        """Whether the alert replaces the active request, because a dry run does not prevent a real rollback. The record
+        of the dry run is finished afterwards."""
         return request.dry_run and not self._dry_run and not pending.alert.is_drill
 
     def _begin_rollback(
@@ -231,6 +236,7 @@ def _gate_step(snapshot: CanarySnapshot, pending: PendingAlert, decision: Decisi
         return resolved_alerts.plan_resolution(snapshot, alert, pending.rule, decision)
     if canary is None:
         return None
+
     pause = None
     if decision.verdict is not Verdict.IGNORE:
         pause = evaluation.build_pause(canary, alert, decision)
@@ -238,6 +244,7 @@ def _gate_step(snapshot: CanarySnapshot, pending: PendingAlert, decision: Decisi
         pause = evaluation.build_ignored_pause(snapshot, alert, decision, pending.evidence)
     if pause is None or canary.has_resumed(pause):
         return None
+
     stored = next((known for known in canary.known_alerts if known == pause), None)
     if decision.verdict is Verdict.IGNORE:
         return None if stored else AddAlertPause(canary.ref, pause)

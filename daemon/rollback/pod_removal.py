@@ -19,7 +19,7 @@ from daemon.util import errors
 from daemon.util.concurrency.ranks import Rank, ranked
 
 _EVIDENCE_SECONDS = 1.0
-"""The evidence needs the pods, but users wait for it no longer than this."""
+"""The longest wait for the evidence. The evidence needs the pods, but users wait while they stay."""
 _CONFLICT_SECONDS = 0.1
 
 
@@ -29,12 +29,12 @@ class ReplicaSets(Protocol):
         ...
 
     async def scale(self, canary: Canary, pods: Workload, replicas: int) -> None:
-        """Raises Conflict if the ReplicaSet has changed since it was read."""
+        """Sets the replicas of a ReplicaSet. Raises Conflict if it has changed since it was read."""
         ...
 
 
 class PodRemovalTask(Task):
-    """Implements ``LeaderTask``."""
+    """The ``LeaderTask`` that scales down the ReplicaSet of an aborted revision that has no router."""
 
     name = "pod-removal"
 

@@ -48,9 +48,9 @@ class ReconcileState:
     """Route writes in passes that followed each other."""
     resolved: OrderedDict[AlertKey, None] = dataclasses.field(default_factory=OrderedDict)
     pending_alert_pauses: OrderedDict[str, AlertPause] = dataclasses.field(default_factory=OrderedDict)
-    """By fingerprint."""
+    """The pauses that this replica has yet to write, by the fingerprint of their alert."""
     late_pauses_until: datetime.datetime | None = None
-    """Until then, another replica can still write the pause of an alert in ``resolved``."""
+    """Until this time, another replica can still write the pause of an alert in ``resolved``."""
     hooks: list[WebhookRecord] = dataclasses.field(default_factory=list)
 
     @property
@@ -59,7 +59,7 @@ class ReconcileState:
 
     @property
     def record_name(self) -> str | None:
-        """That of the active rollback. The record may not exist yet."""
+        """The name of the active rollback's record, which may not exist yet."""
         return self.rollback.request.record_name if self.rollback is not None else None
 
     @property
@@ -68,12 +68,12 @@ class ReconcileState:
         return self.rollback is not None and self.rollback.is_recorded
 
     def begin(self, rollback: ActiveRollback) -> None:
-        """A new rollback does not inherit the backoff of earlier passes."""
+        """Makes this rollback the active one. It does not inherit the backoff of earlier passes."""
         self.rollback = rollback
         self.failures = self.conflicts = self.rewrites = 0
 
     def apply(self, event: active_rollback.Event) -> None:
-        """Without an active rollback, an event has no effect."""
+        """Advances the active rollback by an event. Without an active rollback, the event has no effect."""
         if self.rollback is not None:
             self.rollback = active_rollback.advance(self.rollback, event)
 
@@ -86,7 +86,8 @@ class ReconcileState:
             self.pending_alert_pauses.popitem(last=False)
 
     def forget_written_pauses(self, written: Iterable[AlertPause]) -> None:
-        """Otherwise a pause would return after its alert is resolved, if the response to its first write was lost."""
+        """Forgets the pending pauses that are written already. Otherwise a pause would return after its alert is
+        resolved, if the response to its first write was lost."""
         for pause in written:
             if self.pending_alert_pauses.get(pause.fingerprint) == pause:
                 del self.pending_alert_pauses[pause.fingerprint]

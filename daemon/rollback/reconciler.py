@@ -49,13 +49,14 @@ from daemon.util import errors, system
 from daemon.util.concurrency import backoff
 
 _RELEASE_POLL_SECONDS = 0.25
-"""Between two passes while a released rollback waits until its routes can be restored."""
+"""The time between two passes while a released rollback waits until its routes can be restored."""
 _LATE_PAUSE_POLL_SECONDS = 5.0
 """The time between two passes while another replica can still write the pause of a resolved alert."""
 _CORRECTION_READ_SECONDS = 0.25
 """The longest time for which a drift correction waits for its read."""
 _MAX_IMMEDIATE_RETRIES = 5
-"""Passes that follow each other without a pause after conflicts, or while another client changes the routes back."""
+"""How many passes can follow each other without a pause after conflicts, or while another client changes the routes
+back."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -99,13 +100,15 @@ class Reconciler:
         self._live = live
 
     async def reconcile(self, ref: CanaryRef, pending_alerts: Sequence[PendingAlert]) -> float | None:
-        """Returns the seconds until the next pass. ``None`` if only a change in the cluster or an alert needs one."""
+        """Runs one pass, and returns the seconds until the next. ``None`` if only a change in the cluster or an alert
+        needs one."""
         await self._store.wait_for_updates(ref)
         if not pending_alerts:  # an alert can cause the first zero of another revision
             await self._read_before_correction(ref)
         state = self._states.get_or_create(ref)
         replies, snapshot = self._evaluate_alerts(state, pending_alerts)
         decision = self._decide(state, snapshot)
+
         # These can concern the same annotations as the alerts, so they wait for the next pass.
         tidying = (
             ()
@@ -143,6 +146,7 @@ class Reconciler:
         hold_zero = functools.partial(self._hold_zero, state)
         confirm = self._build_confirmation(state, steps)
         result = await self._executor.execute(Plan(tuple(steps)), handle_result, hold_zero, confirm=confirm)
+
         replies.answer_rest(durable=state.is_recorded)
         replies.report()
         requeue_after = self._record_result(state, snapshot, decision, result, was_zero=was_zero)
@@ -155,7 +159,8 @@ class Reconciler:
     def _evaluate_alerts(
         self, state: ReconcileState, pending_alerts: Sequence[PendingAlert]
     ) -> tuple[PendingReplies, CanarySnapshot]:
-        """Reads the cluster once. The snapshot includes what the alerts have started."""
+        """Evaluates the alerts with one observation of the cluster. The returned snapshot includes what the alerts have
+        started."""
         observed = self._snapshots.observe(state.ref)
         snapshot = self._track(state, observed)
         if snapshot.canary is not None:
@@ -167,7 +172,8 @@ class Reconciler:
         return replies, self._track(state, observed) if pending_alerts else snapshot
 
     def _build_confirmation(self, state: ReconcileState, steps: Sequence[Step]) -> Callable[[Step], Awaitable[None]]:
-        """Only the steps that permit or end something wait for a read. The others are sent beside it."""
+        """Builds the confirmation that precedes each step. Only the steps that permit or end something wait for a live
+        read. The others are sent beside it."""
         is_adopted = state.rollback is not None and state.rollback.is_adopted
         needs_read = functools.partial(rollback_plan.needs_live_read, is_adopted=is_adopted)
         read = self._live.expect_unchanged(state.ref) if any(map(needs_read, steps)) else None
@@ -179,7 +185,8 @@ class Reconciler:
         return confirm
 
     async def _read_before_correction(self, ref: CanaryRef) -> None:
-        """After the first zero, a raised route can belong to the fix. Without a quick answer, the cache decides."""
+        """Makes a live read before a drift correction, because after the first zero, a raised route can belong to the
+        fix. Without a quick answer, the cache decides."""
         state = self._states.get(ref)
         if state is None or state.rollback is None or not state.rollback.was_zero:
             return
@@ -197,10 +204,12 @@ class Reconciler:
         rollback = state.rollback
         if rollback is None or not rollback.has_started or all(status.zero is None for status in statuses):
             return 0.0
+
         snapshot = self._snapshots.add_state(self._snapshots.observe(state.ref), state)
         has_ended = snapshot.record is not None and snapshot.record.is_finished
         if has_ended or self._snapshots.is_superseded(rollback.request, snapshot.canary):
             return 0.0
+
         planned = rollback_plan.plan_rollback(snapshot, evaluation.evaluate_active(snapshot)).steps
         steps = tuple(self._with_guard(step) for step in planned if isinstance(step, SetRouteToZero | AbortRollout))
         if not steps:
@@ -246,6 +255,7 @@ class Reconciler:
             # The rollback ends in memory first, so that work for the new revision waits for no write about the old one.
             state.end_rollback()
             track_rollback(state, observed)
+
         request = state.request
         record = find_record(state, observed)
         canary = observed.canary
@@ -293,7 +303,10 @@ class Reconciler:
         *,
         was_zero: bool,
     ) -> float | None:
-        """``was_zero``: the routes had been at 0 before these steps, so a route write is a drift correction."""
+        """Updates the state with the results of the steps, and reports them. Returns the seconds until the next pass.
+
+        ``was_zero`` says that the routes had been at 0 before these steps, so a route write is a drift correction.
+        """
         if was_zero:
             self._report_drift(state, snapshot, result)
         state.apply(active_rollback.Executed(snapshot, result.steps, is_correction=was_zero))
@@ -301,6 +314,7 @@ class Reconciler:
             self._observer.step_done(state.ref, step_result)
             self._update_state(state, step_result)
             self._report_phase(state.ref, snapshot, step_result)
+
         if state.request is not None and decision is not None:
             after = self._store.record(state.ref, state.request.record_name)
             is_outdated = any(isinstance(error, errors.Conflict) for error in result.errors)
@@ -372,6 +386,7 @@ class Reconciler:
             # The next pass checks what this one has written. It waits if another client changes the routes back.
             too_many = state.rewrites - _MAX_IMMEDIATE_RETRIES
             return 0.0 if too_many <= 0 else self._backoff(too_many)
+
         if all(isinstance(error, errors.Conflict | errors.NotFound) for error in failures):
             state.conflicts += 1
             if state.conflicts <= _MAX_IMMEDIATE_RETRIES:

@@ -1,6 +1,6 @@
 """Starts a rollback when a rolled-back revision returns. Every replica does this, without a wait for a record.
 
-It also keeps the alert of a rollback in mind, which holds the fix.
+The guard also keeps the alert of a rollback in mind, which holds the fix.
 """
 
 import dataclasses
@@ -18,7 +18,8 @@ from daemon.util import system
 
 
 class ReturnGuard:
-    """Implements ``event_handlers.CanaryQueue``."""
+    """The ``event_handlers.CanaryQueue`` that checks at each change of a canary whether a rolled-back revision has
+    returned."""
 
     def __init__(
         self,
@@ -35,7 +36,7 @@ class ReturnGuard:
         self._observer = observer
         self._clock = clock
         self._observed: dict[CanaryRef, tuple[str, str]] = {}
-        """The revision, and the uid of the rollback that it had when it appeared."""
+        """For each canary, its revision, and the uid of the rollback that the revision had when it appeared."""
         self._inherited: dict[CanaryRef, str] = {}
         """The uid of the rollback that the revision has inherited. A person can delete the record of the new one."""
         self._zeroed: dict[CanaryRef, str] = {}
@@ -48,8 +49,10 @@ class ReturnGuard:
             self._inherited.pop(ref, None)
             self._zeroed.pop(ref, None)
             return
+
         self._recover_pause(canary)
         self._end_outdated_pauses(canary)
+
         last = self._find_earlier_rollback(canary)
         state = self._states.get(ref)
         active = state.request if state is not None else None
@@ -57,6 +60,7 @@ class ReturnGuard:
         revisions = self._store.revisions(ref)
         records = self._store.records(ref)
         stable = self._store.stable_workload(canary)
+
         inherited, reason = succession.find_inheritance(canary, workload, records, revisions)
         inherited = inherited or returned_revision.find_renamed(
             canary, workload, stable=stable, records=records, revisions=revisions
@@ -66,6 +70,7 @@ class ReturnGuard:
             self._inherited[ref] = inherited.uid
             self._begin(canary, inherited, reason)
             return
+
         if last is None or (active and active.revision == canary.revision and active.record_name != last.name):
             return
         if returned_revision.has_returned(canary, workload, last=last, revisions=revisions, earlier=records):
@@ -84,7 +89,7 @@ class ReturnGuard:
             self._request_pass(canary.ref)
 
     def _end_outdated_pauses(self, canary: Canary) -> None:
-        """For the fix, an alert about the failed version counts as resolved."""
+        """Ends the pauses of alerts about the failed version. For the fix, such an alert counts as resolved."""
         for pause in self._store.alerts.find_outdated_pauses(canary):
             state = self._states.get_or_create(canary.ref)
             state.remember_resolved((pause.fingerprint, pause.starts_at))

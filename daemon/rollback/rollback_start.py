@@ -13,7 +13,7 @@ from daemon.util.concurrency.ranks import Rank, ranked
 async def start_rollback(
     record: NewRollback, client: protocols.RollbackClient, store: Store, states: ReconcileStates
 ) -> None:
-    """The record starts the rollback on every replica. Raises the error of its write.
+    """Creates the record that starts the rollback on every replica. Raises the error of that write.
 
     After an error, this replica starts the rollback alone (invariant 2). Its passes then create the record.
     """

@@ -12,7 +12,7 @@ from daemon.rollback.reconcile_state import ReconcileState
 
 
 def track_rollback(state: ReconcileState, observed: CanarySnapshot) -> None:
-    """``observed`` is the result of ``SnapshotBuilder.observe``."""
+    """Updates ``state`` with an observation. ``observed`` is the result of ``SnapshotBuilder.observe``."""
     if observed.records:
         _adopt_record(state, observed)
     state.apply(active_rollback.Observed(observed, find_record(state, observed)))
@@ -29,6 +29,7 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
     canary = observed.canary
     unfinished = (one for one in observed.records if not one.is_finished)
     open_records = [one for one in unfinished if not succession.is_replaced_in(observed, one)]
+
     if state.request is not None and state.request.dry_run and not all(one.dry_run for one in open_records):
         state.end_rollback()  # a dry run does not prevent a real rollback
     current = [
@@ -38,6 +39,7 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
         state.end_rollback()  # the rollback of the present revision replaces one that waits for its pods
     if state.request is not None or not open_records:
         return
+
     # A real rollback comes before a dry run, even if its record is newer. That of the present revision is first.
     record = min(open_records, key=lambda one: (one.dry_run, one not in current))
     # Alerts and failures were evaluated before their record was written. The record of a person was not.
@@ -53,7 +55,7 @@ def _adopt_record(state: ReconcileState, observed: CanarySnapshot) -> None:
 
 
 def _date(request: RollbackRequest, observed: CanarySnapshot) -> RollbackRequest:
-    """A request of ``kubectl`` begins when Pullback sees it, because the clock of an API server can be wrong.
+    """Dates a request of ``kubectl``. It begins when Pullback sees it, because the clock of an API server can be wrong.
 
     If the release is over, another replica can have ended it for this request, so the earlier time stays.
     """

@@ -55,9 +55,10 @@ from daemon.util import system
 from daemon.util.parsing import formats
 
 _POD_START_SECONDS = 60.0
-"""A released rollback waits for this time for the canary's pods. Later, a leader task restores the routes."""
+"""How long a released rollback waits for the canary's pods. Later, a leader task restores the routes."""
 _VERDICT_LIFETIME = datetime.timedelta(minutes=3)
-"""The leader renews a verdict every minute. An older one is left from a detection that no longer runs."""
+"""How long a verdict counts. The leader renews it every minute, so an older one is left from a detection that has
+stopped."""
 
 
 class SnapshotBuilder:
@@ -98,6 +99,7 @@ class SnapshotBuilder:
             return CanarySnapshot(
                 now, None, None, (), routes_known=False, records=records, dry_run=self._dry_run, limits=self._limits
             )
+
         unread = self._store.unread_paths(canary)
         promotion = self._find_promotion(canary)
         revisions = self._store.revisions(ref)
@@ -159,6 +161,7 @@ class SnapshotBuilder:
             return dataclasses.replace(
                 observed, alerts=alerts, checksum=checksum, absence=AbsenceFacts(None, read_error)
             )
+
         corrections = rollback.corrections
         return dataclasses.replace(
             observed,
@@ -200,7 +203,8 @@ class SnapshotBuilder:
         return self._latest_statuses
 
     def _mark_full_weights(self, canary: Canary, statuses: tuple[RouteStatus, ...]) -> tuple[RouteStatus, ...]:
-        """If no rule divides the requests, a rule for all users that names only the canary is its weight."""
+        """Marks the rules that are a weight of 100%. If no rule divides the requests, a rule for all users that names
+        only the canary is its weight."""
         if any(path.weighted for status in statuses for path in status.paths):
             return statuses
         names = self.find_rules_for_all(canary)
@@ -378,7 +382,8 @@ class SnapshotBuilder:
         return self._refine(self._store.correlate(labels), labels)
 
     def correlate_alert(self, alert: Alert) -> CorrelationResult:
-        """Like ``correlate``, also by the expression of the alert and by its earlier effects."""
+        """Finds the canary of an alert like ``correlate``, but also by the expression of the alert and by its earlier
+        effects."""
         match = self._store.alerts.correlate_alert(alert)
         doubt = unread_routes.find_doubt(self._store, self._unreadable, match) if alert.firing else None
         # After a promotion, the alert pages by the record of its canary.
@@ -420,7 +425,8 @@ class SnapshotBuilder:
 def _is_unrecorded(
     canary: Canary, workload: Workload | None, revisions: Sequence[CanaryRevision], routes: Sequence[RouteStatus]
 ) -> bool:
-    """A version gets its record with its first requests, or with the first question to a gate."""
+    """Whether the version of a canary without a controller still lacks its record. A version gets its record with its
+    first requests, or with the first question to a gate."""
     if canary.has_controller or workload is None:
         return False
     record = next((record for record in revisions if record.template_hash == workload.template_hash), None)

@@ -18,7 +18,7 @@ type Reconcile = Callable[[CanaryRef, Sequence[PendingAlert]], Awaitable[float |
 """Runs one pass. Returns the seconds until the next one. ``None`` if none is needed."""
 
 _ERROR_RETRY_SECONDS = 0.5
-"""Until the next pass after an unexpected error."""
+"""The time until the next pass after an unexpected error."""
 
 
 class WorkQueue:
@@ -46,7 +46,8 @@ class WorkQueue:
         self._wakeup.set()
 
     def enqueue_alert(self, pending: PendingAlert) -> None:
-        """Raises NotPersisted if the queue is full. The sender then sends the alert again."""
+        """Adds an alert for the next pass. Raises NotPersisted if the queue is full. The sender then sends the alert
+        again."""
         if len(self._pending_alerts) >= self._capacity:
             raise errors.NotPersisted(f"{self._ref}: {self._capacity} alerts are waiting already")
         self._pending_alerts.append(pending)
@@ -84,7 +85,7 @@ class WorkQueue:
             return _ERROR_RETRY_SECONDS
 
     async def _wait(self, requeue_after: float | None) -> bool:
-        """Returns False if there is no more work."""
+        """Waits until the next pass is due. Returns False if there is no more work."""
         if self._closing:
             return False
         if requeue_after == 0 or self._wakeup.is_set():
@@ -114,7 +115,7 @@ class WorkQueues:
             self._get_or_create(ref).enqueue()
 
     def enqueue_alert(self, ref: CanaryRef, pending: PendingAlert) -> None:
-        """Raises NotPersisted if the queue is full or the daemon stops."""
+        """Adds an alert to the queue of its canary. Raises NotPersisted if the queue is full or the daemon stops."""
         if self._closing:
             raise errors.NotPersisted("shutting down")
         self._get_or_create(ref).enqueue_alert(pending)

@@ -30,7 +30,8 @@ from daemon.util import errors, system
 from daemon.util.parsing.lenient import at, sequence, text
 
 _START_POLL_SECONDS = 1.0
-"""The window begins when this task observes the routes at 0."""
+"""The longest pause between two reads before the routes are at 0. The window begins only when this task observes them
+at 0."""
 _LAST_REQUEST_RANGE = datetime.timedelta(minutes=5)
 """Time before the rollback in which the last request to the canary is searched."""
 _COUNTED_PART = 0.25
@@ -44,7 +45,7 @@ type _CountRequests = Callable[[Canary, float], Awaitable[float | None]]
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ProofTiming:
-    """Times in seconds."""
+    """The times of the proof, in seconds."""
 
     window: float = 12.0
     """For this time, all routes must be at 0 without a break. The mesh needs it to apply them."""
@@ -57,13 +58,14 @@ class _Traffic:
     """What the pods and Prometheus show about the canary's requests."""
 
     statements: tuple[str, ...] = ()
-    """For the proof."""
+    """The statements about the requests that become part of the proof."""
     has_stopped: bool = False
     problem: str = ""
     """Why the requests have not stopped, or why that is unknown although Prometheus should have the data."""
     has_requests: bool = False
     is_measured: bool = False
-    """The pods have counted no request. That time is too short to overrule a gateway or to close an unread path."""
+    """Whether the pods have counted no request. That time is too short to overrule a gateway or to close an unread
+    path."""
 
 
 def _zero(state: ReconcileState) -> ZeroFacts:
@@ -77,7 +79,8 @@ def describe_paths_to_pods(store: Store, canary: Canary, statuses: Sequence[Rout
 
 
 def _list_shared_parents(store: Store, canary: Canary) -> list[str]:
-    """Callers without a proxy ignore the route of a Service, and so does Linkerd if it has a ServiceProfile."""
+    """The Services that are parents of the canary's routes and also select its pods. Callers without a proxy ignore the
+    route of a Service, and so does Linkerd if it has a ServiceProfile."""
     workload = store.workload(canary)
     services = store.services(canary.workload_namespace)
     if workload is None or workload.name == canary.stable_workload:
@@ -92,7 +95,8 @@ def _list_shared_parents(store: Store, canary: Canary) -> list[str]:
 
 
 class ZeroProver:
-    """Runs one task for each active rollback. The task ends with the rollback."""
+    """Proves that no request reaches a rolled-back canary. It runs one task for each active rollback, which ends with
+    the rollback."""
 
     def __init__(
         self,
@@ -110,7 +114,8 @@ class ZeroProver:
         burst: AlertBurst,
         count_requests: _CountRequests | None,
     ) -> None:
-        """``enqueue`` requests a pass, which writes the proof. ``namespaces``: those with informers; empty for all."""
+        """``enqueue`` requests a pass, which writes the proof. ``namespaces`` are those with informers, or empty for
+        all."""
         self._store = store
         self._states = states
         self._snapshots = snapshots
@@ -125,7 +130,8 @@ class ZeroProver:
         self._namespaces = tuple(namespaces)
         self._tasks: dict[CanaryRef, asyncio.Task[None]] = {}
         self._zero_observed: dict[CanaryRef, tuple[datetime.datetime, float]] = {}
-        """``zero_since``, and the time of the event loop when it was observed: a wall clock can jump."""
+        """Since when the routes of each canary are at 0, and the time of the event loop when that was observed: a wall
+        clock can jump."""
         self._last_counts: dict[CanaryRef, float] = {}
         """The requests that the canary's pods had counted at the last read that succeeded."""
 
@@ -172,7 +178,7 @@ class ZeroProver:
         return any(record.name == name and record.timeline.proved_at is not None for record in records)
 
     def _seconds_until_next_read(self, state: ReconcileState) -> float:
-        """The interval, or less if the window ends earlier."""
+        """The time until the routes are read again: the interval, or less if the window ends earlier."""
         seconds = self._seconds_at_zero(state)
         if seconds is None:
             return min(self._timing.read_interval, _START_POLL_SECONDS)
@@ -193,7 +199,8 @@ class ZeroProver:
         return now - observed[1]
 
     def _find_routes(self, canary: Canary, state: ReconcileState) -> list[Route]:
-        """Includes the routes without a path to the canary, because the rollback has replaced their backend."""
+        """The routes to read for the proof. They include those without a path to the canary, because the rollback has
+        replaced their backend."""
         name = state.record_name
         originals = [*one.originals for one in self._store.records(canary.ref) if one.name == name]
         found = (*self._store.routes(canary), *self._store.replaced_routes(originals))
@@ -206,11 +213,13 @@ class ZeroProver:
         seconds = self._seconds_at_zero(state)
         if seconds is None or seconds < self._timing.window:
             return
+
         shared = describe_paths_to_pods(self._store, canary, self._snapshots.route_statuses(canary))
         has_pods = not (has_no_pods(self._store.workload(canary)) or controller_of(canary).reports_no_pods(canary))
         if shared and has_pods:
             state.apply(ProofBlocked(f"{shared}: the Service also selects the canary's pods, until they are gone"))
             return
+
         pending = "" if canary.is_drill else self._describe_pending_routes(canary)  # no gateway serves a drill
         traffic = await self._find_evidence(canary, state, has_pods=has_pods)
         if has_pods and not traffic.has_stopped and not self._store.routes_known(canary):
@@ -222,6 +231,7 @@ class ZeroProver:
             remedy = "until its pods are gone" if canary.has_controller else "until you remove it from that rule"
             state.apply(ProofBlocked(f"{sticky} keeps sessions with the canary at weight 0, {remedy}"))
             return
+
         # If the requests have stopped, the proxies have applied the routes, whatever the gateway reports.
         unapplied = "" if traffic.has_stopped or not has_pods else pending or await self._describe_propagation(seconds)
         state.apply(ProofBlocked("; ".join(filter(None, (pending or unapplied, traffic.problem)))))
@@ -229,6 +239,7 @@ class ZeroProver:
         await self._update_zero_since(state)
         if unapplied or traffic.problem or _zero(state).since != since or not self._leader.is_leading:
             return
+
         statements = [self._describe_routes(canary, state, seconds)]
         statements += [f"the canary has no pods, so {shared} reaches stable pods only"] if shared else []
         statements += [f"not confirmed as active: {pending}"] if pending else []
@@ -243,7 +254,7 @@ class ZeroProver:
         self._enqueue(ref)
 
     async def _update_zero_since(self, state: ReconcileState) -> None:
-        """A raised route ends the time at zero, also while the canary's pass waits for a write."""
+        """Ends the time at zero if a route is raised, also while the canary's pass waits for a write."""
         await self._store.wait_for_updates(state.ref)
         canary = self._store.canary(state.ref)
         if canary is None or not all(status.at_zero for status in self._snapshots.route_statuses(canary)):
@@ -252,7 +263,10 @@ class ZeroProver:
     # -- requests
 
     async def _find_evidence(self, canary: Canary, state: ReconcileState, *, has_pods: bool) -> _Traffic:
-        """A canary without pods gets no requests. Otherwise, requests that any source shows prevent the proof."""
+        """Collects what the pods and Prometheus show about the canary's requests.
+
+        A canary without pods gets no requests. Otherwise, requests that any source shows prevent the proof.
+        """
         traffic = await self._observe_traffic(canary, state)
         if not has_pods:
             is_stated = canary.referenced_pods or not self._store.routes_known(canary)
@@ -287,6 +301,7 @@ class ZeroProver:
             missing = await metrics.read_missing_metrics() if rate is None else ()
         except errors.ExternalError as error:
             return _Traffic(problem=f"Prometheus does not show that the canary's request rate is 0: {error}")
+
         if missing:
             # Without the metric, Prometheus shows neither that there are requests nor that there are none.
             return _Traffic(
@@ -299,7 +314,8 @@ class ZeroProver:
     async def _describe_last_request(
         self, canary: Canary, metrics: TrafficMetrics, state: ReconcileState
     ) -> tuple[str, ...]:
-        """Additional information for people. The proof does not need it."""
+        """States when Prometheus has counted the last request. That is additional information for people, which the
+        proof does not need."""
         if state.request is None:
             return ()
         since = state.request.received_at - _LAST_REQUEST_RANGE
@@ -364,9 +380,10 @@ _RETRY_SECONDS = 30.0
 
 
 class MetricCheck:
-    """``warning`` names the metrics that were missing twice. ``report`` is called when the warning changes.
+    """Checks at intervals that Prometheus has the metrics for the proof.
 
-    Before the first request, a new Prometheus or mesh has no metric of requests.
+    ``warning`` names the metrics that were missing twice: before the first request, a new Prometheus or mesh has no
+    metric of requests. ``report`` is called when the warning changes.
     """
 
     def __init__(self, traffic_metrics: TrafficMetrics, report: Callable[[str], None]) -> None:
@@ -375,7 +392,7 @@ class MetricCheck:
         self.warning = ""
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Checks the metrics until cancelled."""
         before: tuple[str, ...] = ()
         while True:
             try:
@@ -392,7 +409,7 @@ class MetricCheck:
 
 
 def describe_missing_metrics(metrics: tuple[str, ...]) -> str:
-    """Empty if no metric is missing."""
+    """The warning about these missing metrics. Empty if no metric is missing."""
     if not metrics:
         return ""
     return (

@@ -17,13 +17,17 @@ from daemon.model.alert import Alert, AlertGroup
 from daemon.util.parsing import formats
 
 _PRECISION = datetime.timedelta(seconds=2)
-"""Pullback knows the time of the API server only to about a second."""
+"""The difference between two clocks that is ignored. Pullback knows the time of the API server only to about a
+second."""
 _MAX_CLOCK_ERROR = datetime.timedelta(minutes=10)
-"""A larger difference has another cause, such as a sender that could not reach Alertmanager."""
+"""The largest difference that counts as the error of a clock. A larger one has another cause, such as a sender that
+could not reach Alertmanager."""
 _MAX_DELIVERY = datetime.timedelta(seconds=90)
-"""A sender with the right time can date an alert so much earlier: vmalert by one interval and 30 seconds."""
+"""How much earlier than its arrival a sender with the right time can date an alert. For vmalert, that is one interval
+and 30 seconds."""
 _REFILL = datetime.timedelta(minutes=3)
-"""After its start, Alertmanager lacks each alert until the sender repeats it."""
+"""How long the lists of Alertmanager count as incomplete after its start. It lacks each alert until the sender repeats
+it."""
 _MAX_CORRECTIONS = 10_000
 
 type _Key = tuple[str, datetime.datetime]
@@ -35,10 +39,12 @@ class _Correction(NamedTuple):
 
 
 class AlertStarts:
-    """Remembers each bound that has replaced a stated time, because a repeated alert no longer shows it."""
+    """Corrects the start times of alerts. It remembers each bound that has replaced a stated time, because a repeated
+    alert does not show that bound again."""
 
     def __init__(self, read_prometheus_lag: Callable[[], datetime.timedelta]) -> None:
-        """``read_prometheus_lag`` returns how far that clock is behind. It is negative for one that is ahead."""
+        """``read_prometheus_lag`` returns how far the clock of Prometheus is behind. It is negative for a clock that is
+        ahead."""
         self._read_prometheus_lag = read_prometheus_lag
         self._corrections: dict[_Key, _Correction] = {}
         self._listed: set[_Key] = set()
@@ -49,7 +55,8 @@ class AlertStarts:
         self._refilled_at = datetime.datetime.max.replace(tzinfo=datetime.UTC)
 
     def correct(self, alert: Alert, received_at: datetime.datetime, *, is_listed: bool) -> Alert:
-        """The alert with its ``began_at``. ``is_listed``: it is from a list that ``remember_list`` has not had yet."""
+        """Returns the alert with its corrected ``began_at``. ``is_listed`` says that the alert is from a list that
+        ``remember_list`` has not had yet."""
         lag = max(self._read_prometheus_lag(), datetime.timedelta())
         found = self._corrections.get(alert.key) or self._find_bound(alert, lag, received_at, is_listed=is_listed)
         if found is None:
@@ -72,7 +79,8 @@ class AlertStarts:
         return _Correction(self._listed_at - alert.starts_at, is_listed_late=True) if is_late else None
 
     def remember_list(self, group: AlertGroup, starts: tuple[str, ...] | None, requested_at: datetime.datetime) -> None:
-        """Must be called after each complete list of firing alerts, with the starts of Alertmanager after that list."""
+        """Remembers which alerts Alertmanager has listed. Must be called after each complete list of firing alerts,
+        with the starts of Alertmanager after that list."""
         if starts is None or starts != self._starts:
             self._refilled_at = requested_at + _REFILL
         self._starts = starts

@@ -42,7 +42,7 @@ class WatchdogMonitor:
     """Remembers when the Watchdog alert last arrived at this replica. Before the first one, the start counts."""
 
     def __init__(self, *, alertname: str, timeout: float) -> None:
-        """``alertname`` is empty if no Watchdog alert is configured. ``timeout``: seconds until a warning."""
+        """``alertname`` is empty if no Watchdog alert is configured. ``timeout`` is the seconds until a warning."""
         self._alertname = alertname
         self._timeout = timeout
         self._received_at = asyncio.get_running_loop().time()
@@ -55,14 +55,17 @@ class WatchdogMonitor:
         return bool(self._alertname) and alert.name == self._alertname
 
     def record(self) -> None:
-        """Called when a webhook with the firing Watchdog alert arrives."""
+        """Notes that a webhook with the firing Watchdog alert has arrived."""
         self._received_at = asyncio.get_running_loop().time()
         self._has_received = True
         self._webhook_at = self._received_at
         self._exists = True
 
     def record_poll(self, *, is_firing: bool, is_routed: bool) -> None:
-        """``is_routed``: Alertmanager should send the alert as a webhook. A poll must not hide that this fails."""
+        """Notes whether a poll has found the Watchdog alert.
+
+        ``is_routed`` says that Alertmanager should send the alert as a webhook. A poll must not hide that this fails.
+        """
         self._exists = self._exists or is_firing
         if is_firing and not is_routed:
             self._received_at = asyncio.get_running_loop().time()
@@ -75,12 +78,13 @@ class WatchdogMonitor:
         return asyncio.get_running_loop().time() - self._received_at
 
     def is_arriving(self) -> bool:
-        """Each webhook reaches only one replica, so this allows for several timeouts."""
+        """Whether the Watchdog alert arrives as a webhook. Each webhook reaches only one replica, so this allows for
+        several timeouts."""
         now = asyncio.get_running_loop().time()
         return self._webhook_at is not None and now - self._webhook_at <= 3 * self._timeout
 
     def warning(self) -> str:
-        """Empty if there is no problem."""
+        """The warning that the Watchdog alert is overdue. Empty if there is no problem."""
         age = self.age()
         if age is None or age <= self._timeout:
             return ""
@@ -120,9 +124,9 @@ class AlertIntake:
         is_given: Callable[[Canary], bool],
         alert_starts: AlertStarts,
     ) -> None:
-        """``response_timeout``: seconds until every webhook is answered. Alertmanager has no timeout of its own, and
-        sends nothing else of the group in the meantime. ``is_given``: whether a team has given a canary to Pullback.
-        """
+        """``response_timeout`` is the seconds until every webhook is answered. Alertmanager has no timeout of its own,
+        and sends nothing else of the group in the meantime. ``is_given`` tells whether a team has given a canary to
+        Pullback."""
         self._snapshots = snapshots
         self._queues = queues
         self._observer = observer
@@ -142,18 +146,21 @@ class AlertIntake:
     async def receive(
         self, group: AlertGroup, received_at: datetime.datetime, source: AlertSource = AlertSource.ALERTMANAGER
     ) -> GroupAnswer:
-        """Evaluates each alert separately: a firing group can contain resolved alerts."""
+        """Evaluates the alerts of a group, and returns the answer to each. Each counts separately, because a firing
+        group can contain resolved alerts."""
         if group.receiver and len(self.senders) < _MAX_SENDERS:
             self.senders.add(group.receiver[:1024].replace("\\", ""))  # Alertmanager escapes it as a regular expression
         if group.truncated:
             self._observer.group_truncated(group.truncated, group.group_key)
             self.alerts_missing.set()
+
         accepted = [
             (alert, self._accept(alert, received_at, source)) async for alert in iterate_in_slices(group.alerts)
         ]
         waiting = {pending.answer for _, pending in accepted if isinstance(pending, PendingAlert)}
         if waiting:
             await asyncio.wait(waiting, timeout=self._response_timeout)
+
         answers = [
             self._require_current_canaries(alert, one if isinstance(one, AlertAnswer) else _collect_answer(one))
             for alert, one in accepted
@@ -163,7 +170,11 @@ class AlertIntake:
         return GroupAnswer(tuple(answers), group.truncated)
 
     async def _confirm_inactive_canaries(self, answers: list[AlertAnswer]) -> list[AlertAnswer]:
-        """Alertmanager repeats an acknowledged alert only after hours, so a late watch must not hide its release."""
+        """Confirms with a live read that the canaries which seemed inactive have no release. The alerts of the others
+        must be sent again.
+
+        Alertmanager repeats an acknowledged alert only after hours, so a late watch must not hide its release.
+        """
         inactive = {
             one.canary: None for one in answers if one.canary and one.decision.reason is Reason.NO_ACTIVE_CANARY
         }
@@ -209,11 +220,13 @@ class AlertIntake:
                 "the Watchdog alert fires" if alert.firing else "Alertmanager no longer receives the Watchdog alert"
             )
             return self._ignore(alert, source, Reason.WATCHDOG, detail)
+
         rule = find_rule(self._rules, alert.labels)
         if rule is None:
             return self._ignore(alert, source, Reason.NO_RULE_MATCHES, "no rule of policy.rules matches")
         if not self._cache.has_synced:
             return _retry(alert, f"starting: {self._cache.describe_problem()}")
+
         alert = self.alert_starts.correct(alert, received_at, is_listed=source is AlertSource.POLL)
         match = self._snapshots.correlate_alert(alert)
         if not alert.firing:
@@ -228,6 +241,7 @@ class AlertIntake:
                 self._report_missed(alert, missed, received_at)
             decision = evaluation.evaluate_without_canary(alert, rule, match.reason or Reason.UNMATCHED, match.detail)
             return self._answer(alert, source, decision)
+
         if refusal := self._check_given(alert, match.ref):
             return self._ignore(alert, source, Reason.POLICY_IGNORES, refusal)
         answer = asyncio.get_running_loop().create_future()
@@ -296,7 +310,8 @@ class AlertIntake:
             )
 
     def _report_end(self, alert: Alert) -> None:
-        """Also reaches a canary that is no longer active, whose incident lasts until then."""
+        """Reports the end of an alert that caused no rollback. That also reaches a canary that is not active anymore,
+        whose incident lasts until the alert ends."""
         for missed in self._snapshots.list_unresolved(alert):
             self._observer.alert_missed(dataclasses.replace(missed, is_resolved=True))
 

@@ -12,11 +12,12 @@ from daemon.util import errors
 
 _MAX_AGE = datetime.timedelta(minutes=1)
 _EARLIER = frozenset({Reason.ALERT_OLDER_THAN_REVISION, Reason.ALREADY_HANDLED, Reason.AMBIGUOUS})
-"""Only an alert that can be about earlier pods needs the time."""
+"""The reasons that show that an alert can be about earlier pods. Only such an alert needs its ``keep_firing_for``."""
 
 
 class KeepFiring:
-    """Until the rules are read, the time is unknown, and counts as infinite (invariant 8)."""
+    """Remembers the ``keep_firing_for`` of each alerting rule. Until the rules are read, that time is unknown, and
+    counts as infinite (invariant 8)."""
 
     def __init__(self, read: Callable[[], Awaitable[Mapping[str, float]]]) -> None:
         self._read = read

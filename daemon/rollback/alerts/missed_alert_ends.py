@@ -10,9 +10,10 @@ from daemon.model.alert import AlertGroup
 from daemon.util.concurrency.time_slices import iterate_in_slices
 
 _ENDED_AFTER = datetime.timedelta(seconds=15)
-"""The peers of Alertmanager can differ for a moment."""
+"""An alert has ended if the lists lack it for this long. The peers of Alertmanager can differ for a moment."""
 _REFILLED_AFTER = datetime.timedelta(minutes=3)
-"""A restarted Alertmanager knows a firing alert again when Prometheus repeats it, after about a minute."""
+"""Replaces ``_ENDED_AFTER`` for an alert that no list has had since Alertmanager started. A restarted Alertmanager
+knows a firing alert again when Prometheus repeats it, after about a minute."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -21,10 +22,11 @@ class MissedAlertEnds:
     observer: protocols.Observer
     _starts: tuple[str, ...] | None = None
     _ends_at: dict[str, datetime.datetime] = dataclasses.field(default_factory=dict)
-    """By fingerprint: when an open alert counts as ended, unless a list has it again."""
+    """When each open alert counts as ended, unless a list has it again. The key is its fingerprint."""
 
     async def update(self, group: AlertGroup, starts: tuple[str, ...] | None, now: datetime.datetime) -> None:
-        """Must be called with every complete list of firing alerts, and the starts of Alertmanager after that list."""
+        """Reports the open alerts that have left the list. Must be called with every complete list of firing alerts,
+        and the starts of Alertmanager after that list."""
         if starts is not None and starts != self._starts:
             self._ends_at.clear()
             self._starts = starts

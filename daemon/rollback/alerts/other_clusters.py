@@ -31,6 +31,6 @@ def describe_doubt(rules: tuple[PolicyRule, ...], alert: Alert, pod_labels: Mapp
 
 
 def _is_same_word(first: str, second: str) -> bool:
-    """``prod`` is ``Production``, but not ``prod-2``."""
+    """Whether two values are forms of one word: ``prod`` is ``Production``, but not ``prod-2``."""
     short, long = sorted((first.lower(), second.lower()), key=len)
     return short == long or (long.isalpha() and long.startswith(short))

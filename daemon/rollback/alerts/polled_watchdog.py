@@ -13,7 +13,8 @@ class PolledWatchdog:
     rules: tuple[PolicyRule, ...]
 
     def take_from(self, group: AlertGroup, senders: Collection[str]) -> AlertGroup:
-        """Returns the other alerts. ``senders`` are the receivers from which this replica has had a webhook."""
+        """Takes the Watchdog alert from a polled group for the monitor, and returns the other alerts. ``senders`` are
+        the receivers from which this replica has had a webhook."""
         found = [alert for alert in group.alerts if isinstance(alert, Alert) and self.monitor.is_watchdog(alert)]
         own = [alert for alert in found if not self._is_of_other_cluster(alert)]
         is_routed = any(name in senders or "pullback" in name.lower() for alert in own for name in alert.receivers)

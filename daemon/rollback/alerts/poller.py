@@ -25,15 +25,15 @@ from daemon.util.concurrency import backoff
 from daemon.util.concurrency.time_slices import iterate_in_slices
 
 _RETRY_SECONDS = 2.0
-"""Until the next poll after the first error, or when a decision could not be stored."""
+"""The time until the next poll after the first error, or when a decision could not be stored."""
 _STARTUP_SECONDS = 0.2
-"""Between two checks whether the daemon is ready to evaluate alerts."""
+"""The pause between two checks whether the daemon is ready to evaluate alerts."""
 _MIN_INTERVAL_SECONDS = 0.5
 """The minimum time between two polls, even if many webhooks are truncated."""
 
 
 class AlertPoller:
-    """Polls at an interval, and after a truncated webhook."""
+    """Polls Alertmanager at an interval, and after a truncated webhook."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class AlertPoller:
         watchdog: PolledWatchdog | None,
         missed_ends: MissedAlertEnds,
     ) -> None:
-        """``interval``: seconds between two polls. Without ``routing``, all alerts count.
+        """``interval`` is the seconds between two polls. Without ``routing``, all alerts count.
 
         ``read_starts`` returns another result after each restart of Alertmanager, and ``None`` if that is unknown.
         """
@@ -74,13 +74,13 @@ class AlertPoller:
         self._failures = 0
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Polls until cancelled."""
         while True:
             self._intake.alerts_missing.clear()
             await self._wait(await self._poll())
 
     async def _poll(self) -> float:
-        """Returns the seconds until the next poll."""
+        """Polls once, and returns the seconds until the next poll."""
         if not self._cache.has_synced:
             return _STARTUP_SECONDS
         try:
@@ -88,12 +88,14 @@ class AlertPoller:
             group = await self._alerts.read_firing_alerts()
             if self._watchdog is not None:
                 group = self._watchdog.take_from(group, self._intake.senders)
+
             routed = group
             if self._routing is not None:
                 routed = await self._routing.select(group, self._intake.senders, self._clock.now())
             if self._keep_firing is not None:
                 routed = self._keep_firing.add_to(routed)
             answer = await self._intake.receive(routed, self._clock.now(), AlertSource.POLL)
+
             starts = await self._read_starts()
             self._alert_starts.remember_list(group, starts, requested_at)
             await self._stale_pauses.update(_keep_effective(group, answer), starts)
@@ -106,6 +108,7 @@ class AlertPoller:
             return self._record_failure(error)
         except Exception as error:  # noqa: BLE001 - reported and retried: one bad alert must not end the polling
             return self._record_failure(errors.Unavailable(f"unexpected error: {type(error).__name__}: {error}"))
+
         self._failures = 0
         self._observer.alerts_polled(len(group.alerts), None)
         return _RETRY_SECONDS if answer.retry else self._jittered_interval()
@@ -130,7 +133,8 @@ class AlertPoller:
 
 
 def _keep_effective(group: AlertGroup, answer: GroupAnswer) -> AlertGroup:
-    """A suppressed alert without a pause or a note counts as ended, so a silence ends the pause of a warning."""
+    """The group without the suppressed alerts that have neither a pause nor a note. These count as ended, so a silence
+    ends the pause of a warning."""
     holding = {
         given.fingerprint
         for given in answer.alerts
@@ -151,7 +155,7 @@ class RoutingFilter:
     read_configuration: Callable[[], Awaitable[Mapping[str, Any]]]
 
     async def select(self, group: AlertGroup, senders: Collection[str], now: datetime.datetime) -> AlertGroup:
-        """Raises ExternalError."""
+        """The group with only the selected alerts. Raises ExternalError."""
         if not group.alerts:
             return group
         config = await self.read_configuration()
@@ -166,9 +170,10 @@ class RoutingFilter:
 
 
 _STALE_AFTER_SECONDS = 180.0
-"""A restarted Alertmanager knows a firing alert again when Prometheus repeats it, after about a minute."""
+"""A pause is removed once the lists have lacked its alert for this long. A restarted Alertmanager knows a firing alert
+again when Prometheus repeats it, after about a minute."""
 _ENDED_AFTER_SECONDS = 15.0
-"""Enough for an alert that polling has shown, if Alertmanager has not restarted."""
+"""The shorter wait for an alert that polling has shown, if Alertmanager has not restarted."""
 
 
 class StalePauseRemover:
@@ -193,13 +198,15 @@ class StalePauseRemover:
         self._clock = clock
         self._observer = observer
         self._missing_since: dict[CanaryRef, dict[str, datetime.datetime]] = {}
-        """By the canary and the fingerprint of the alert."""
+        """Since when the lists lack the alert of each pause, by the canary and the fingerprint of the alert."""
 
     async def update(self, group: AlertGroup, starts: tuple[str, ...] | None) -> None:
-        """Must be called with every complete list of firing alerts, and the starts of Alertmanager after that list."""
+        """Removes the pauses whose alerts have left the list. Must be called with every complete list of firing alerts,
+        and the starts of Alertmanager after that list."""
         if starts is None or starts != self._starts:
             self._polled.clear()
         self._starts = starts
+
         now = self._clock.now()
         firing = {alert.fingerprint for alert in group.alerts}
         missing_since: dict[CanaryRef, dict[str, datetime.datetime]] = {}
@@ -215,6 +222,7 @@ class StalePauseRemover:
             )
             if stale:
                 await self._remove(canary, stale)
+
         self._missing_since = missing_since
         self._polled = firing | {one for missing in missing_since.values() for one in missing if one in self._polled}
 

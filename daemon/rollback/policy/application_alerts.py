@@ -1,7 +1,8 @@
-"""A revision answers only for the requests that it has served (invariant 15).
+"""Decides whether an alert about the whole application counts against a revision.
 
-An alert about the whole application that began before the first of them is about other pods. It neither holds the
-revision nor rolls it back. The canary object notes such an alert, so that people hear of it before the promotion.
+A revision answers only for the requests that it has served (invariant 15). An alert that began before the first of them
+is about other pods. It neither holds the revision nor rolls it back. The canary object notes such an alert, so that
+people hear of it before the promotion.
 """
 
 import datetime
@@ -17,7 +18,8 @@ from daemon.traffic.controllers.kinds import controller_of
 
 
 def check_had_requests(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:
-    """An alert about the whole application must have begun after the first request of the revision."""
+    """The decision to ignore an alert about the whole application, unless it began after the first request of the
+    revision. None if the alert counts."""
     canary = snapshot.canary
     request = snapshot.request
     if canary is None or not evidence.is_about_application or canary.phase is CanaryPhase.FAILED:
@@ -36,7 +38,10 @@ def check_had_requests(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEv
 
 
 def _check_stable_not_failing(snapshot: CanarySnapshot, canary: Canary, alert: Alert) -> Decision | None:
-    """The rule that has paged after a promotion can fire for further series, such as endpoints of the same outage."""
+    """The decision to ignore an alert whose rule already fires for the stable version, or None.
+
+    The rule that has paged after a promotion can fire for further series, such as endpoints of the same outage.
+    """
     firing = {(one.fingerprint, one.starts_at) for one in canary.noted_alerts}
     for record in filter(is_page_after_promotion, snapshot.records):
         first = record.alert
@@ -59,7 +64,8 @@ def _is_stable(snapshot: CanarySnapshot, canary: Canary, record: Rollback) -> bo
 
 
 def _began_before_requests(snapshot: CanarySnapshot, canary: Canary, alert: Alert) -> bool:
-    """If the time of the first request is unknown, the start of the analysis counts."""
+    """Whether the alert began before the revision's first request. If the time of that request is unknown, the start of
+    the analysis counts."""
     traffic = snapshot.traffic
     has_served = traffic.has_had_weight or canary.status_weight or canary.abort_requested
     if canary.is_under_analysis and not has_served and _is_unreached(snapshot, canary):
@@ -69,7 +75,8 @@ def _began_before_requests(snapshot: CanarySnapshot, canary: Canary, alert: Aler
 
 
 def _is_unreached(snapshot: CanarySnapshot, canary: Canary) -> bool:
-    """For routes that Pullback cannot read, the weight that the controller reports counts."""
+    """Whether no request of a user reaches the canary. For routes that Pullback cannot read, the weight that the
+    controller reports counts."""
     reports_zero = controller_of(canary).reported_weight(canary) == 0
     if reports_zero and canary.ready_pod_count == 0:
         return not any(route.weight for route in snapshot.routes)

@@ -9,7 +9,7 @@ import datetime
 _BURST = 20
 _INTERVAL = datetime.timedelta(seconds=1)
 CALM_SECONDS = _BURST * _INTERVAL.total_seconds()
-"""After this time at zero, the other client has stopped."""
+"""After this time at zero, the client that raised the weight counts as stopped."""
 
 
 def add_correction(full_at: datetime.datetime | None, now: datetime.datetime) -> datetime.datetime:

@@ -26,7 +26,8 @@ def find_failure(
     now: datetime.datetime,
     redact: Callable[[str], str],
 ) -> ControllerFailure:
-    """Its texts are ready to be stored."""
+    """Finds out why the controller has failed the revision. The texts of the result are redacted and shortened, so they
+    are ready to be stored."""
     if canary.promotion_failed:
         return ControllerFailure(FailureKind.STABLE_NOT_READY)
     if needs_events(canary):
@@ -41,7 +42,8 @@ def find_failure(
 
 
 def had_no_users(canary: Canary, record: CanaryRevision) -> bool:
-    """False if that is unknown. An A/B test, a mirror and an opt-in rule send requests without a weight."""
+    """Whether no user has reached the revision. False if that is unknown: an A/B test, a mirror and an opt-in rule send
+    requests without a weight."""
     has_only_weights = bool(canary.weight_steps or canary.is_promoted_without_users) and not record.opt_in_rules
     stayed_at_zero = bool(record.weights) and not any(step.weight for step in record.weights)
     return has_only_weights and stayed_at_zero and not canary.promotion_failed

@@ -54,7 +54,7 @@ def find_failure(record: CanaryRevision, events: Iterable[Event], failed_at: dat
 
 
 def _list_newest_first(record: CanaryRevision, events: Iterable[Event]) -> list[Event]:
-    """Those of this analysis. If Flagger calls the ``event`` webhook, the timeline has them all."""
+    """The Events of this analysis, newest first. If Flagger calls the ``event`` webhook, the timeline has them all."""
     entries = (entry for entry in record.timeline if entry.kind is EntryKind.FLAGGER)
     received = (Event(entry.latest_at, "", entry.text) for entry in entries)
     started_at = record.began_at.replace(microsecond=0)
@@ -63,7 +63,8 @@ def _list_newest_first(record: CanaryRevision, events: Iterable[Event]) -> list[
 
 
 def _read_message(message: str) -> ControllerFailure | None:
-    """None for all others, such as those about a closed gate."""
+    """The failure that the message of an Event reports. None for all other messages, such as those about a closed
+    gate."""
     for kind, forms in _FORMS.items():
         for form in forms:
             if found := re.match(form, message, re.DOTALL):

@@ -24,13 +24,14 @@ _RESOURCES = {name: f"{kind.resources[0].plural}.{kind.resources[0].group}" for 
 
 
 def pullback_command(command: str, canary: CanaryRef, options: str = "") -> str:
-    """``pullback COMMAND NAME -n NAMESPACE OPTIONS``"""
+    """The command line ``pullback COMMAND NAME -n NAMESPACE OPTIONS``."""
     line = f"pullback {command} {shlex.quote(canary.name)} -n {shlex.quote(canary.namespace)}"
     return f"{line} {options}" if options else line
 
 
 def revert_command(canary: Canary, target: RecordedVersion | None) -> str:
-    """With its ``target``, the command means the same whenever a person pastes it."""
+    """The ``pullback revert`` command for a canary. With its ``target``, the command means the same whenever a person
+    pastes it."""
     return revert_to_command(canary.ref, name_target(canary, target))
 
 
@@ -91,11 +92,11 @@ def _kubectl_name(route: RouteRef) -> str:
 # The input is the JSON of the HTTP API.
 
 type Document = Mapping[str, Any]
-"""A JSON object of ``controller.query_service``."""
+"""A JSON object of ``daemon.oncall.status.query_service``."""
 
 
 def describe_time(time: str | None) -> str:
-    """``2026-11-26 10:31:05Z``, or a dash."""
+    """Formats a time as ``2026-11-26 10:31:05Z``. Without a time, returns a dash."""
     return f"{datetime.datetime.fromisoformat(time).astimezone(datetime.UTC):%Y-%m-%d %H:%M:%SZ}" if time else "-"
 
 

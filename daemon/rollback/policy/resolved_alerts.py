@@ -12,9 +12,11 @@ from daemon.model.route import is_last_writer
 from daemon.model.steps import ForgetResolvedAlerts, RemoveAlertPause, Step
 
 KEEP_SECONDS = 300.0
-"""Longer than a write can be on its way, and than a replica can act on an outdated cache."""
+"""How long the end of an alert stays stored: longer than a write can be on its way, and than a replica can act on an
+outdated cache."""
 _KEEP_RESUMED_SECONDS = 30 * 86400.0
-"""Without a webhook, nothing reports the end of an alert whose pause a person has ended."""
+"""How long the end stays stored if a person has ended the pause. Without a webhook, nothing reports the end of such an
+alert."""
 
 
 def plan_resolution(
@@ -24,6 +26,7 @@ def plan_resolution(
     canary = snapshot.canary
     if canary is None:
         return None
+
     pauses = (alert.fingerprint,) if decision.verdict is Verdict.RESUME else ()
     has_rollback = snapshot.request is not None or any(one.revision == canary.revision for one in snapshot.records)
     # With a late watch of the records, only the canary, its routes or the pause show the rollback.
@@ -32,6 +35,7 @@ def plan_resolution(
     has_rollback = has_rollback or canary.phase is CanaryPhase.FAILED or is_last_writer(snapshot.routes)
     has_rollback = has_rollback or (rule.action is AlertAction.ROLLBACK and (has_lost_traffic or bool(pauses)))
     can_be_paused = (canary.is_under_analysis or has_rollback) and rule.action is not AlertAction.IGNORE
+
     # A late end of an earlier alert must not replace the entry of a person.
     is_stored = canary.has_resolved(AlertPause(*alert.key, canary.revision, alert.name))
     is_full = sum(not end.is_resumed for end in canary.resolved_alerts) >= MAX_RESOLVED_ALERTS
@@ -41,7 +45,7 @@ def plan_resolution(
 
 
 def plan_expiry(snapshot: CanarySnapshot) -> tuple[Step, ...]:
-    """An end stays for as long as a pause that it has ended."""
+    """Plans the removal of the stored ends that have expired. An end stays for as long as a pause that it has ended."""
     canary = snapshot.canary
     if canary is None:
         return ()
@@ -57,6 +61,6 @@ def expiry_delay(snapshot: CanarySnapshot) -> float | None:
 
 
 def _seconds_left(snapshot: CanarySnapshot, resolved: ResolvedAlert) -> float:
-    """A time far in the future counts as expired, too."""
+    """Seconds until a stored end expires. A time far in the future counts as expired, too."""
     lifetime = _KEEP_RESUMED_SECONDS if resolved.is_resumed else KEEP_SECONDS
     return max(0.0, lifetime - abs((snapshot.now - resolved.resolved_at).total_seconds()))

@@ -15,10 +15,11 @@ from daemon.rollback.policy import succession
 _MAX_WEIGHTS = 1_000
 
 _MAX_ORIGINALS_CHARACTERS = 384 * 1024
-"""Of JSON. The API server rejects objects of more than 1.5 MiB."""
+"""The most characters of JSON in the original values of a record. The API server rejects objects of more than 1.5
+MiB."""
 
 _MAX_ORIGINALS_VALUES = 25_000
-"""JSON values. Pullback reads no object with more than 50,000."""
+"""The most JSON values in the original values of a record. Pullback reads no object with more than 50,000."""
 
 
 def is_covered(record: Rollback, request: RollbackRequest) -> bool:
@@ -73,7 +74,7 @@ def add_route_changes(request: RollbackRequest, snapshot: CanarySnapshot) -> Rol
 
 
 def merge_originals(*sources: Iterable[OriginalValue]) -> tuple[OriginalValue, ...]:
-    """The first value of each field counts."""
+    """Joins lists of original values, as far as they fit into a record. The first value of each field counts."""
     merged: dict[object, OriginalValue] = {}
     for original in (*source for source in sources):
         merged.setdefault(_original_key(original), original)
@@ -99,7 +100,8 @@ def limit_originals(originals: Iterable[OriginalValue]) -> tuple[OriginalValue, 
 
 
 def record_name(canary: CanaryRef, revision: str, ordinal: int = 1) -> str:
-    """``<canary>-<revision>``, with ``-2``, ``-3`` … if the same revision is rolled back again."""
+    """The name of a record: ``<canary>-<revision>``, with ``-2``, ``-3`` … if the same revision is rolled back
+    again."""
     suffix = f"-{revision.lower()}" if revision else ""
     return shorten_name(canary.name, suffix + (f"-{ordinal}" if ordinal > 1 else ""))
 
