@@ -23,7 +23,7 @@ from daemon.traffic.controllers.progress_deadline import DeadlineStep, plan_dead
 
 
 def plan_cleanup(state: CleanupInput) -> CleanupStep:
-    """The next step. Saved values are restored before anything else happens."""
+    """The next step of the cleanup. Saved values are restored before anything else happens."""
     record = state.record
     canary = state.canary
     cleanup = state.record.cleanup
@@ -33,6 +33,7 @@ def plan_cleanup(state: CleanupInput) -> CleanupStep:
         template = state.workload.template_hash if state.workload else ""
         first = Cleanup(CleanupState.WAITING, _describe_wait(canary), state.now, template)
         return Wait() if record.is_finished and _is_superseded(state, first) else RecordCleanup(first)
+
     if canary is None or _is_superseded(state, cleanup):
         return _plan_release(state, cleanup)
     if cleanup.deadline_override is not None and cleanup.has_shortened_deadline:
@@ -44,6 +45,7 @@ def plan_cleanup(state: CleanupInput) -> CleanupStep:
             patience=state.options.shorten_progress_deadline_after,
         )
         return _convert_deadline_step(state, cleanup, step)
+
     planned = controller_of(canary).plan_cleanup(state, cleanup, canary)
     if not state.can_stable_serve and isinstance(planned, ScaleCanaryToZero | PauseAutoscalers):
         return Wait("the canary has the only ready pods")  # invariant 9
@@ -88,6 +90,7 @@ def _plan_release(state: CleanupInput, cleanup: Cleanup) -> CleanupStep:
     paused = tuple(one for one in cleanup.autoscalers if one.restored_at is None)
     if paused:
         return ResumeAutoscalers(paused)
+
     canary = state.canary
     workload = state.workload
     if workload is not None and cleanup.scaled_from:
@@ -103,7 +106,8 @@ def _plan_release(state: CleanupInput, cleanup: Cleanup) -> CleanupStep:
 
 
 def _convert_deadline_step(state: CleanupInput, cleanup: Cleanup, step: DeadlineStep | None) -> CleanupStep:
-    """A new state of the override becomes a write to the record."""
+    """Converts a step of the deadline into a step of the cleanup. A new state of the override becomes a write to the
+    record."""
     if step is None:
         return Wait()
     if not isinstance(step, DeadlineOverride):
@@ -117,7 +121,7 @@ def _convert_deadline_step(state: CleanupInput, cleanup: Cleanup, step: Deadline
 # -- opt-in rules that a rollback has changed
 #
 # Internal users and other users who opt in test the next revision. So their routes are restored as soon as that
-# revision has pods. If a person releases the rollback, they are restored immediately (`controller.snapshot`).
+# revision has pods. If a person releases the rollback, they are restored immediately (`rollback.snapshot`).
 
 
 def find_restorable(
@@ -138,7 +142,8 @@ def _has_new_revision(canary: Canary, record: Rollback) -> bool:
 
 
 def _has_new_pods(workload: Workload | None) -> bool:
-    """While a Deployment replaces its pods, some of them still run the version that was rolled back."""
+    """Whether the workload has pods, all of its present template. While a Deployment replaces its pods, some of them
+    still run the version that was rolled back."""
     if workload is None or not workload.replicas:
         return False
     return not workload.pending_rollout or not workload.has_status

@@ -12,7 +12,8 @@ from daemon.rollback.context import Task, TaskContext
 from daemon.traffic.controllers.progress_deadline import has_orphaned_deadline
 
 _QUIET_SECONDS = 1.0
-"""Before fields are released. If another client raises the canary's weight again, Pullback writes them again."""
+"""The wait before fields are released. If another client raises the canary's weight again, Pullback writes them
+again."""
 
 
 class ServiceRestoreTask(Task):
@@ -26,9 +27,10 @@ class ServiceRestoreTask(Task):
     def __init__(self, context: TaskContext) -> None:
         super().__init__(context)
         self._redirected: set[CanaryRef] = set()
-        """Remembered because a deleted record ends the rollback, too."""
+        """The canaries whose Service is redirected. They are remembered because a deleted record ends the rollback,
+        too."""
         self._restored: set[tuple[CanaryRef, str]] = set()
-        """With the uid of the record."""
+        """The canaries whose Service has been restored, each with the uid of the rollback's record."""
 
     def concerns(self, ref: CanaryRef) -> bool:
         records = self._store.records(ref)
@@ -147,9 +149,10 @@ class FieldReleaseTask(Task):
         return None
 
     def _find_owned(self, ref: CanaryRef) -> list[Route]:
-        """Skips routes that a controller has created, because no other client applies them.
+        """The routes in which Pullback still owns fields. Skips routes that a controller has created, because no other
+        client applies them.
 
-        A route that no longer names its canary is no canary after the rollback, so the records count without one.
+        A route that has lost the name of its canary is no canary after the rollback, so the records count without one.
         """
         written = {change.route for record in self._store.records(ref) for change in record.weights}
         written |= {original.route for record in self._store.records(ref) for original in record.originals}

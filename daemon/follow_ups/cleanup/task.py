@@ -1,6 +1,6 @@
 """Cleans up after a rollback: scales the canary down, and restores autoscalers and the progress deadline afterwards.
 
-A leader task. ``policy.cleanup`` decides each step. The original values are saved in the record before they change.
+This is a leader task. ``policy`` decides each step. The original values are saved in the record before they change.
 """
 
 import asyncio
@@ -25,13 +25,14 @@ from daemon.util import errors
 
 _MAX_PROBLEM_CHARACTERS = 500
 _MAX_STEPS = 12
-"""In one call. No cleanup needs more."""
+"""The most steps of one cleanup in one call. No cleanup needs more."""
 _OBSERVE_SECONDS = 1.0
-"""Until the informer shows the result of a scale-down."""
+"""The wait until the informer shows the result of a scale-down."""
 
 
 class CleanupTask(Task):
-    """Works on the newest rollback of a canary, and on older ones with values that are not restored yet."""
+    """The ``LeaderTask`` that cleans up after the newest rollback of a canary, and after older ones with values that
+    are not restored yet."""
 
     name = "cleanup"
 
@@ -49,7 +50,7 @@ class CleanupTask(Task):
         self._replicas_since: dict[CanaryRef, datetime.datetime] = {}
         """Since when the workload of a failed canary has replicas."""
         self._without_evidence_since: dict[str, float] = {}
-        """By the uid of the record, as time of the event loop."""
+        """Since when each rollback lacks its evidence, by the uid of its record, as time of the event loop."""
         self._without_paused_autoscalers: dict[CanaryRef, str] = {}
         """The revision at which an earlier call has found no paused autoscaler without a record.
 
@@ -57,7 +58,8 @@ class CleanupTask(Task):
         """
 
     def _forget_if_deleted(self, ref: CanaryRef) -> None:
-        """The leader calls ``concerns`` after a change, or else ``work`` again."""
+        """Forgets what the task remembers of a deleted canary. Both ``concerns`` and ``work`` do this, because the
+        leader calls ``concerns`` after a change, or else ``work`` again."""
         if self._store.canary(ref) is None:
             self._replicas_since.pop(ref, None)
             self._without_paused_autoscalers.pop(ref, None)
@@ -168,7 +170,7 @@ class CleanupTask(Task):
         return policy.plan_cleanup(self._build_input(record))
 
     async def _plan(self, record: Rollback) -> cleanup_steps.CleanupStep:
-        """Lists the autoscalers only directly before a scale-down."""
+        """Plans the next step. It lists the autoscalers only directly before a scale-down."""
         state = self._build_input(record)
         step = policy.plan_cleanup(state)
         if not isinstance(step, steps.ScaleCanaryToZero) or state.canary is None or state.canary.has_controller:
@@ -179,7 +181,10 @@ class CleanupTask(Task):
         return policy.plan_cleanup(dataclasses.replace(self._build_input(record), scalers=autoscalers))
 
     async def _describe_returning_weight(self, canary: Canary) -> str:
-        """Until Pullback has corrected a weight from Git, its requests need pods (invariant 9)."""
+        """Why the pods must stay: a GitOps object can set the weight again. Empty if none can.
+
+        Until Pullback has corrected a weight from Git, its requests need pods (invariant 9).
+        """
         if canary.stage_driven:
             return ""
         for _, owner in await self._find_owners(canary, self._store.own_routes(canary)):
@@ -199,6 +204,7 @@ class CleanupTask(Task):
             self._replicas_since.setdefault(ref, now)
         else:
             self._replicas_since.pop(ref, None)
+
         without_canary = cleanup_steps.CleanupInput(
             now=now,
             record=record,
@@ -211,6 +217,7 @@ class CleanupTask(Task):
         )
         if canary is None:
             return without_canary
+
         routes_known = self._store.routes_known(canary)
         statuses = self._snapshots.route_statuses(canary)
         is_at_zero = all(status.at_zero for status in statuses)
@@ -231,7 +238,7 @@ class CleanupTask(Task):
         )
 
     def _seconds_without_evidence(self, record: Rollback) -> float:
-        """Since this leader first observed the rollback."""
+        """Seconds for which the rollback has lacked its evidence, since this leader first observed it."""
         if record.evidence is not None:
             self._without_evidence_since.pop(record.uid, None)
             return 0.0
@@ -313,7 +320,8 @@ class CleanupTask(Task):
         await self._rollback_updater.update(record.canary, record.name, change)
 
     async def _record_rejection(self, ref: CanaryRef, name: str, error: errors.Rejected) -> None:
-        """The step is retried, because a person can grant the permission. The record shows what is missing."""
+        """Notes a rejected step in the record, so that people see what is missing. The step is retried, because a
+        person can grant the permission."""
         record = self._store.record(ref, name)
         if record is not None and record.cleanup is not None and record.cleanup.state not in FINISHED_CLEANUPS:
             detail = f"rejected, will be retried: {str(error)[:_MAX_PROBLEM_CHARACTERS]}"
@@ -321,5 +329,5 @@ class CleanupTask(Task):
 
 
 def _cleanup(record: Rollback) -> Cleanup:
-    assert record.cleanup is not None  # noqa: S101 - the first step of every cleanup is a Note
+    assert record.cleanup is not None  # noqa: S101 - the first step of every cleanup is a RecordCleanup
     return record.cleanup

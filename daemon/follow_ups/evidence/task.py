@@ -11,7 +11,8 @@ from daemon.rollback.context import Task, TaskContext
 from daemon.util import errors
 
 _TIMEOUT_FACTOR = 3.0
-"""Redaction and writing can take twice as long as the collection."""
+"""The time limit of one attempt, as a multiple of the time for the collection. Redaction and writing can take twice as
+long as the collection."""
 
 
 class EvidenceStore(Protocol):
@@ -30,12 +31,13 @@ class EvidenceStore(Protocol):
 
 
 class EvidenceTask(Task):
-    """Tries once for each rollback, unless only the write fails."""
+    """The ``LeaderTask`` that stores the evidence of each rollback. It tries once for each, unless only the write
+    fails."""
 
     name = "evidence"
 
     def __init__(self, context: TaskContext, *, evidence_store: EvidenceStore, timeout: float) -> None:
-        """``timeout``: seconds for the collection."""
+        """``timeout`` is the seconds for the collection."""
         super().__init__(context)
         self._evidence_store = evidence_store
         self._timeout = timeout

@@ -19,7 +19,7 @@ _ACTOR = Actor(setting="follow_ups.gitops")
 
 
 class GitOpsClient:
-    """Implements ``gitops_task.GitOpsOwners``."""
+    """Reads, suspends and resumes GitOps objects through the API server. Implements ``task.GitOpsOwners``."""
 
     def __init__(self, client: KubernetesClient) -> None:
         self._client = client

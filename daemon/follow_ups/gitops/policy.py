@@ -44,14 +44,14 @@ def find_deleted_holders(suspension: Suspension, canary: CanaryRef, records: tup
 
 @dataclass(frozen=True, slots=True)
 class Suspend:
-    """Suspend the object, and store this on it in the same write."""
+    """Suspend the GitOps object, and store ``suspension`` on it in the same write."""
 
     suspension: Suspension
 
 
 @dataclass(frozen=True, slots=True)
 class IsSuspended:
-    """The object is suspended for this rollback."""
+    """The GitOps object is suspended for this rollback."""
 
     suspension: Suspension
 
@@ -72,6 +72,7 @@ def plan_suspension(
     """
     if state is None:
         return ManualAction(f"there is no {owner}")
+
     suspension = state.suspension
     holders = suspension.holders if suspension is not None else ()
     is_holder = holder in holders
@@ -79,6 +80,7 @@ def plan_suspension(
         return IsSuspended(suspension)
     if is_holder or was_suspended:
         return ManualAction(_describe_resumed(state))
+
     if not state.lists_route:
         # Anyone who can write the route can write its labels. So the GitOps object must list the route too.
         return ManualAction(f"{owner} does not list that route: not suspended")
@@ -88,6 +90,7 @@ def plan_suspension(
         return NotNeeded(
             f"{owner} has no drift detection: an upgrade has raised the canary; set the weight to 0 in Git"
         )
+
     if state.is_reconciling:
         return Suspend(Suspension(state.field, (*holders, holder)))
     if suspension is not None:
@@ -111,7 +114,8 @@ def _describe_resumed(state: GitOpsState) -> str:
 
 
 def _describe_lost_suspension(owner: GitOpsOwner) -> str:
-    """The stored value was removed, so Pullback cannot resume the object. The text contains the command for it."""
+    """Describes a suspension whose stored value was removed, so that Pullback cannot resume the object. The text
+    contains the command that resumes it."""
     resource = f"{owner.kind.lower()}.{API_GROUPS[owner.kind]}"
     is_application = owner.kind is FollowUpKind.APPLICATION
     spec = {"syncPolicy": {"automated": {"selfHeal": True}}} if is_application else {"suspend": False}
@@ -127,14 +131,15 @@ def _describe_lost_suspension(owner: GitOpsOwner) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Resume:
-    """Remove the stored value, and restore ``original`` (JSON). ``None``: another client has changed the field."""
+    """Remove the stored value from the GitOps object, and restore ``original`` (JSON). That is ``None`` if another
+    client has changed the field."""
 
     original: str | None
 
 
 @dataclass(frozen=True, slots=True)
 class KeepSuspended:
-    """Other rollbacks still need the suspension."""
+    """Keep the GitOps object suspended, because other rollbacks still need that."""
 
     suspension: Suspension
 
@@ -164,9 +169,10 @@ class GitOpsAction(enum.Enum):
 
 
 def choose_action(record: Rollback, follow_up: FollowUp, *, overtaken: bool, suspends: bool) -> GitOpsAction:
-    """``overtaken``: the canary has another revision. ``suspends``: the settings allow a suspension for this canary.
+    """What to do with a GitOps follow-up now. A suspended object is resumed whatever the settings say.
 
-    A suspended object is resumed in any case.
+    ``overtaken`` says that the canary has another revision. ``suspends`` says that the settings allow a suspension for
+    this canary.
     """
     is_needed = suspends and is_holding(record, overtaken=overtaken)
     if follow_up.state is FollowUpState.PENDING and is_needed:
@@ -177,7 +183,7 @@ def choose_action(record: Rollback, follow_up: FollowUp, *, overtaken: bool, sus
 
 
 def is_holding(record: Rollback, *, overtaken: bool) -> bool:
-    """Whether a rollback holds its canary at zero. ``overtaken``: the canary has another revision."""
+    """Whether a rollback holds its canary at zero. ``overtaken`` says that the canary has another revision."""
     return record.is_accepted and record.is_active and not overtaken
 
 
@@ -201,7 +207,7 @@ def build_follow_up(record: Rollback, drift: WeightDrift, *, suspends: bool, now
 
 
 def after_suspension(before: FollowUp, owner: GitOpsOwner, now: datetime.datetime) -> FollowUp:
-    """The entry when the object is suspended."""
+    """The entry of the record when the GitOps object is suspended."""
     if owner.kind is FollowUpKind.APPLICATION:
         effect = f"self-heal of {owner} is off until this rollback ends"
     else:
@@ -214,7 +220,7 @@ def after_suspension(before: FollowUp, owner: GitOpsOwner, now: datetime.datetim
 
 
 def after_attempt(before: FollowUp, action: str, problem: str) -> FollowUp:
-    """The entry after a failed attempt that will be repeated."""
+    """The entry of the record after a failed attempt that will be repeated."""
     if before.is_finished:
         return before
     return replace(before, detail=_truncate_detail(f"{action}: {problem}; {_describe_drift(before)}"))
@@ -223,7 +229,8 @@ def after_attempt(before: FollowUp, action: str, problem: str) -> FollowUp:
 def after_failure(
     before: FollowUp, state: FollowUpState, reason: str, now: datetime.datetime, *, needs_restore: bool
 ) -> FollowUp:
-    """The entry after the last attempt. ``needs_restore``: the object can still have a stored value to remove."""
+    """The entry of the record after the last attempt. ``needs_restore`` says that the object can still have a stored
+    value to remove."""
     detail = _truncate_detail(f"{reason}; {_describe_drift(before)}")
     return replace(
         before, state=state, detail=detail, at=now, saved_values=before.saved_values if needs_restore else None
@@ -237,7 +244,7 @@ def after_resumption(
     step: Resume | KeepSuspended | None,
     now: datetime.datetime,
 ) -> FollowUp:
-    """The entry after the rollback has ended. ``state`` is the state of the object before ``step``."""
+    """The entry of the record after the rollback has ended. ``state`` is the state of the object before ``step``."""
     if before.is_finished:
         return replace(before, saved_values=None)
     match step:
@@ -269,7 +276,8 @@ def _describe_drift(follow_up: FollowUp) -> str:
 
 
 def _truncate_detail(detail: str) -> str:
-    """Removes the last part in brackets as a whole, because a part of a command is useless."""
+    """Shortens a detail that is too long. The last part in brackets goes as a whole, because a part of a command is
+    useless."""
     if len(detail) > _MAX_DETAIL_LENGTH and detail.endswith(")"):
         detail = detail.rpartition(" (")[0]
     return detail[:_MAX_DETAIL_LENGTH]

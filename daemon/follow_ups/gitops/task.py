@@ -30,18 +30,19 @@ from daemon.util import errors
 _TASK_NAME = "gitops-follow-up"
 
 _MAX_READS = 6
-"""Of a GitOps object in one attempt, if other clients write it, too."""
+"""The most reads of a GitOps object in one attempt, if other clients write it, too."""
 _CHECK_SECONDS = 30.0
-"""Between two checks whether a suspended object is still suspended."""
+"""The time between two checks whether a suspended object is still suspended."""
 _MAX_RECORDING = 64
-"""Simultaneous writes of the drift recorder. A drift beyond that is recorded when it happens again."""
+"""The most simultaneous writes of the drift recorder. A drift beyond that is recorded when it happens again."""
 
 
 class GitOpsOwners(Protocol):
     """Reads and writes the objects by which GitOps controllers apply routes. Raises ExternalError."""
 
     async def read(self, owner: GitOpsOwner, route: RouteRef | None) -> GitOpsState | None:
-        """``None`` if the object does not exist. With ``route``, the state shows whether the object manages it."""
+        """The state of the GitOps object, or ``None`` if it does not exist. With ``route``, the state shows whether the
+        object manages that route."""
         ...
 
     async def suspend(self, state: GitOpsState, suspension: Suspension) -> None:
@@ -49,7 +50,7 @@ class GitOpsOwners(Protocol):
         ...
 
     async def update_holders(self, state: GitOpsState, suspension: Suspension) -> None:
-        """Changes only the saved state. Raises Conflict if the object has changed."""
+        """Changes only the saved state of a suspended object. Raises Conflict if the object has changed."""
         ...
 
     async def resume(self, state: GitOpsState) -> None:
@@ -58,7 +59,7 @@ class GitOpsOwners(Protocol):
 
 
 class GitOpsTask(Task):
-    """Works on the GitOps entries in ``status.followUps``."""
+    """The ``LeaderTask`` that suspends and resumes the GitOps objects in ``status.followUps``."""
 
     name = _TASK_NAME
 
@@ -73,10 +74,10 @@ class GitOpsTask(Task):
         timeout: float,
         give_up_after: float,
     ) -> None:
-        """``may_suspend``: whether the settings allow it for a canary.
+        """``may_suspend`` tells whether the settings allow a suspension for a canary.
 
-        ``timeout``: seconds for one attempt. ``give_up_after``: seconds for all attempts to suspend an object. There is
-        no limit for resuming it.
+        ``timeout`` is the seconds for one attempt, and ``give_up_after`` the seconds for all attempts to suspend an
+        object. There is no limit for resuming it.
         """
         super().__init__(context)
         self._owners = owners
@@ -112,7 +113,8 @@ class GitOpsTask(Task):
         return min((seconds for seconds in waits if seconds is not None), default=None)
 
     def _find_entries(self, ref: CanaryRef) -> list[tuple[Rollback, FollowUp]]:
-        """Returns objects to resume first, because a new rollback can suspend the same object again."""
+        """The GitOps entries of the canary's records. Objects to resume come first, because a new rollback can suspend
+        the same object again."""
         records = self._store.records(ref)
         found = [(record, entry) for record in records for entry in record.follow_ups if entry.kind in GITOPS]
         return sorted(found, key=lambda pair: self._next_turn(*pair) is not GitOpsAction.RESUME)
@@ -167,7 +169,8 @@ class GitOpsTask(Task):
             )
 
     async def _suspend_in_time(self, record: Rollback, entry: FollowUp, leadership: Leadership) -> None:
-        """Returns when the object is suspended, or when the record shows why it cannot be."""
+        """Suspends the object within the timeout. Returns when it is suspended, or when the record shows why it cannot
+        be."""
         owner = _owner(entry)
         try:
             async with asyncio.timeout(self._timeout):
@@ -182,7 +185,7 @@ class GitOpsTask(Task):
     async def _execute_suspension(
         self, record: Rollback, entry: FollowUp, found: GitOpsState | None, leadership: Leadership
     ) -> bool:
-        """Returns False if the object must be read again."""
+        """Takes the next step of the suspension. Returns False if the object must be read again."""
         owner = _owner(entry)
         holder = policy.holder_name(record)
         now = self._clock.now()
@@ -324,7 +327,8 @@ def _replace_entry(record: Rollback, entry: FollowUp) -> StatusPatch:
 
 
 class DriftRecorder(Task, Observer):
-    """Records each GitOps object once, on the replica that has corrected the drift."""
+    """Notes in the rollback's record which GitOps object has raised the canary. It records each object once, on the
+    replica that has corrected the drift."""
 
     def __init__(
         self,
@@ -334,7 +338,7 @@ class DriftRecorder(Task, Observer):
         observer: protocols.Observer,
         find_owners: Callable[[Canary, Iterable[Route]], Awaitable[list[tuple[Route, FieldOwner]]]],
     ) -> None:
-        """``may_suspend``: whether the settings allow to suspend the object that raises this canary."""
+        """``may_suspend`` tells whether the settings allow suspending the object that raises this canary."""
         super().__init__(context)
         self._find_owners = find_owners
         self._may_suspend = may_suspend
@@ -371,7 +375,7 @@ class DriftRecorder(Task, Observer):
         return next((one for one in reversed(records) if policy.is_holding(one, overtaken=False)), None)
 
     def _plan_entry(self, record: Rollback, by: WeightDrift) -> StatusPatch | None:
-        """Returns ``None`` if the record has this entry already."""
+        """The patch that adds the drift to the record. ``None`` if the record has this entry already."""
         entry = policy.build_follow_up(
             record, by, suspends=self._may_suspend(self._store.list_names(record.canary)), now=self._clock.now()
         )
@@ -386,7 +390,8 @@ class DriftRecorder(Task, Observer):
         return "".join(git_changes.describe_values(owner, raised.weight, 0) for _, owner in owners)
 
     def _describe_replicas(self, ref: CanaryRef) -> str:
-        """If the weight is in Git, the replicas are there too."""
+        """The advice to also set the canary's replicas to 0, or an empty text. If the weight is in Git, the replicas
+        are there too."""
         canary = self._store.canary(ref)
         if canary is None or not canary.is_by_pipeline or not canary.workload:
             return ""

@@ -47,18 +47,18 @@ _ACTOR = Actor(setting="follow_ups.helm")
 _OPERATION_FIELDS = frozenset({"deleted", "rollback_revision", "resources"})
 """Fields of ``info`` that describe the operation of one revision and do not apply to the next."""
 _MAX_HISTORY = 10
-"""Helm keeps this many revisions by default."""
+"""How many revisions are searched for an earlier version. Helm keeps this many by default."""
 _MAX_RELEASE_BYTES = 16 * 1024 * 1024
-"""Bytes of JSON after decompression. A Secret has at most 1 MiB."""
+"""The most bytes of JSON in a release after decompression. A Secret has at most 1 MiB."""
 _MAX_RELEASE_VALUES = 1_000_000
-"""JSON values in a release. Charts can have large value files."""
+"""The most JSON values in a release. Charts can have large value files."""
 
 type ZeroPlanner = Callable[[Mapping[str, Any]], Sequence[PatchOperation]]
 """Returns the operations that set a route object to zero. Empty if it is at zero, or has no path to the canary."""
 
 
 class HelmClient:
-    """Implements ``helm_task.HelmReleases``."""
+    """Reads and writes Helm releases in their Secrets. Implements ``task.HelmReleases``."""
 
     def __init__(self, client: KubernetesClient, cluster_domain: str) -> None:
         self._client = client
@@ -117,6 +117,7 @@ class HelmClient:
         changed_routes: tuple[str, ...] = ()
         if backends is not None:
             manifest, changed_routes = set_manifest_to_zero(manifest, self._zero_planners(release.namespace, backends))
+
         info = {
             **lenient.mapping(base.body.get("info")),
             "last_deployed": formats.format_time(at),
@@ -133,6 +134,7 @@ class HelmClient:
             "config": revision.values,
             "manifest": manifest,
         }
+
         secret = {
             "apiVersion": SECRETS.api_version,
             "kind": SECRETS.kind,
@@ -182,7 +184,8 @@ def _read_deployed(secret: Mapping[str, Any]) -> DeployedRelease:
 
 
 def _build_superseded_patch(secret: Mapping[str, Any], at: datetime.datetime) -> dict[str, Any]:
-    """The merge patch. Unlike Helm's update, it fails if another client has changed the Secret."""
+    """The merge patch that marks a revision as superseded. Unlike Helm's update, it fails if another client has changed
+    the Secret."""
     body = decode(secret)
     body["info"] = {**lenient.mapping(body.get("info")), "status": "superseded"}
     return {
@@ -296,7 +299,7 @@ def set_manifest_to_zero(manifest: str, planners: Mapping[str, ZeroPlanner]) -> 
 
 
 def _parse_document(text: str) -> Mapping[str, Any]:
-    """Empty unless the text is a YAML object that is safe to load."""
+    """Parses one document of a manifest. The result is empty unless the text is a YAML object that is safe to load."""
     try:
         if not _is_safe_to_load(text):
             return {}
@@ -306,7 +309,10 @@ def _parse_document(text: str) -> Mapping[str, Any]:
 
 
 def _is_safe_to_load(text: str) -> bool:
-    """A few lines with aliases can expand to gigabytes. The C loader recurses, and not every libyaml limits depth."""
+    """Whether the YAML has no aliases and is not nested too deeply.
+
+    A few lines with aliases can expand to gigabytes. The C loader recurses, and not every libyaml limits depth.
+    """
     depth = 0
     for event in yaml.parse(text, Loader=_LOADER):
         depth += isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)

@@ -36,9 +36,9 @@ class HelmAction(enum.Enum):
 def choose_action(
     record: Rollback, kind: FollowUpKind, name: str, *, overtaken: bool, now: datetime.datetime, give_up_after: float
 ) -> HelmAction:
-    """``overtaken``: the canary has another revision. ``give_up_after`` is in seconds.
+    """What to do with the Helm follow-up now. It starts after the routes are at 0, so that it delays nothing.
 
-    The follow-up starts after the routes are at 0, so that it delays nothing.
+    ``overtaken`` says that the canary has another revision. ``give_up_after`` is in seconds.
     """
     if not record.is_accepted or record.is_rehearsal or record.timeline.zeroed_at is None:
         return HelmAction.NONE
@@ -58,7 +58,8 @@ def choose_action(
 
 
 def start_follow_up(record: Rollback, kind: FollowUpKind, name: str, now: datetime.datetime) -> FollowUp:
-    """The entry of the record. It stores the start time, so that a restart does not extend the time limit."""
+    """The follow-up's entry in the record, or a new one. It stores the start time, so that a restart does not extend
+    the time limit."""
     return record.follow_up(kind, name) or FollowUp(kind, name, state=FollowUpState.PENDING, detail="started", at=now)
 
 
@@ -69,7 +70,8 @@ def end_follow_up(before: FollowUp, state: FollowUpState, detail: str, now: date
 def record_problem(
     before: FollowUp, problem: str, command: str, *, now: datetime.datetime, give_up_after: float
 ) -> FollowUp:
-    """Pending for up to ``give_up_after`` seconds after the start, then Failed with the ``command`` for a person."""
+    """The entry after a failed attempt. It stays Pending for up to ``give_up_after`` seconds after the start, and is
+    then Failed, with the ``command`` for a person."""
     if (now - before.at).total_seconds() < give_up_after:
         return replace(before, detail=problem)
     return end_follow_up(before, FollowUpState.FAILED, f"given up: {problem}; run manually: {command}", now)
@@ -80,7 +82,8 @@ def record_problem(
 
 @dataclass(frozen=True, slots=True)
 class UpToDate:
-    """The value is 0. ``ours``: this rollback has changed it."""
+    """The release needs no write, because its weight is 0 or it is uninstalled. ``ours`` says that this rollback has
+    changed the value."""
 
     detail: str
     ours: bool
@@ -117,7 +120,7 @@ def describe_revision(value: HelmWeightValue, record: Rollback) -> str:
 
 
 def upgrade_command(value: HelmWeightValue) -> str:
-    """The command that does the same."""
+    """The ``helm upgrade`` command with which a person sets the weight to 0."""
     release = shlex.quote(value.release)
     setting = shlex.quote(f"{value.weight_value}=0")
     return f"helm upgrade {release} CHART -n {shlex.quote(value.namespace)} --reuse-values --set {setting}"
@@ -136,11 +139,13 @@ def plan_release(release: HelmRelease, value: HelmWeightValue, record: Rollback)
         return UpToDate(f"{value} is uninstalled", ours=False)
     if deployed is None:
         return ManualAction(f"{value} has no deployed revision; the newest one is {newest.status}")
+
     try:
         weight = effective_value(deployed, value.weight_value)
         at_zero = is_zero(weight)
     except ValueError as problem:
         return ManualAction(f"revision {deployed.number} of {value}: {problem}")
+
     description = describe_revision(value, record)
     if not at_zero:
         values = set_to_zero(deployed.values, value.weight_value, weight)
@@ -162,7 +167,7 @@ def describe_change(value: HelmWeightValue, number: int, before: object, routes:
 
 
 def describe_way_back(value: HelmWeightValue, number: int) -> str:
-    """``number`` is the last revision without the version that was rolled back."""
+    """Tells people how to return to revision ``number``, the last one without the version that was rolled back."""
     command = f"helm rollback {shlex.quote(value.release)} {number} -n {shlex.quote(value.namespace)}"
     return f"the previous Helm revision has the failed version; to return to the last one without it: {command}"
 
@@ -193,7 +198,8 @@ def effective_value(deployed: DeployedRelease, path: str) -> object:
 
 
 def _find_value(values: Mapping[str, Any], parts: list[str]) -> tuple[object] | None:
-    """The value in a tuple, because ``None`` is a valid value. Raises ValueError if a parent is not a mapping."""
+    """The value at this path, or None if it is missing. The value comes in a tuple, because ``None`` is a valid value.
+    Raises ValueError if a parent is not a mapping."""
     node: object = values
     for depth, part in enumerate(parts):
         if not isinstance(node, Mapping):
@@ -206,7 +212,7 @@ def _find_value(values: Mapping[str, Any], parts: list[str]) -> tuple[object] | 
 
 
 def is_zero(value: object) -> bool:
-    """Raises ValueError if the value is not a weight."""
+    """Whether a value of the release is the weight 0. Raises ValueError if the value is not a weight."""
     if value is None:
         return False
     if isinstance(value, int | float) and not isinstance(value, bool):

@@ -23,14 +23,14 @@ from daemon.rollback.policy import succession
 from daemon.util import errors
 
 _MAX_READS = 6
-"""Of a release in one attempt. Two writes are needed, and other clients can write in between."""
+"""The most reads of a release in one attempt. Two writes are needed, and other clients can write in between."""
 
 
 class HelmReleases(Protocol):
     """Reads and writes Helm releases. Raises ExternalError."""
 
     async def read(self, namespace: str, name: str) -> HelmRelease:
-        """An unknown release has no revisions."""
+        """Reads a Helm release. An unknown release has no revisions."""
         ...
 
     async def create_revision(
@@ -48,7 +48,7 @@ class HelmReleases(Protocol):
 
 
 class HelmTask(Task):
-    """Works for canaries whose weight is a value of a Helm release."""
+    """The ``LeaderTask`` that writes the weight 0 for canaries whose weight is a value of a Helm release."""
 
     name = "helm-follow-up"
 
@@ -63,7 +63,7 @@ class HelmTask(Task):
         give_up_after: float,
         find_revision_without: Callable[[HelmRelease, Sequence[str]], Awaitable[int | None]],
     ) -> None:
-        """``timeout``: seconds for one attempt. ``give_up_after``: seconds for all attempts."""
+        """``timeout`` is the seconds for one attempt, and ``give_up_after`` the seconds for all attempts."""
         super().__init__(context)
         self._releases = releases
         self._find_revision_without = find_revision_without
@@ -154,6 +154,7 @@ class HelmTask(Task):
                 return self._finish(begun, FollowUpState.FAILED, detail)
             if isinstance(step, policy.Retry):
                 raise errors.Conflict(step.detail)
+
             leadership.check()
             latest = self._store.record(record.canary, record.name)
             if latest is None or self._next_turn(latest, value) is not HelmAction.WRITE:
@@ -171,7 +172,7 @@ class HelmTask(Task):
         value: HelmWeightValue,
         step: policy.CreateRevision | policy.MarkSuperseded,
     ) -> str:
-        """Returns a description of the change. Empty if it needs none."""
+        """Executes the step, and returns a description of the change. Empty if the change needs none."""
         now = self._clock.now()
         match step:
             case policy.MarkSuperseded(number):

@@ -20,9 +20,9 @@ from daemon.util.parsing.lenient import at, mapping, sequence, text
 _MAX_LISTED_PODS = 1000
 _MAX_LISTED_EVENTS = 2000
 _LOG_CONCURRENCY = 8
-"""Logs that are read at the same time. The requests that keep traffic at 0 share the connections."""
+"""How many logs are read at the same time. The requests that keep traffic at 0 share the connections."""
 _MAX_LOG_LINE_BYTES = 16 * 1024
-"""Container runtimes split longer lines, and a kubelet counts each part as a line."""
+"""The longest line of a log. Container runtimes split longer lines, and a kubelet counts each part as a line."""
 _MAX_PROBLEM_LENGTH = 200
 # The letters from which Kubernetes generates the names of ReplicaSets and pods.
 _GENERATED = "[bcdfghjklmnpqrstvwxz2456789]"
@@ -35,13 +35,13 @@ class EvidenceLimits:
 
     pods: int = 5
     log_lines: int = 0
-    """The last lines of each container."""
+    """How many of the last lines of each container's log are kept."""
     log_bytes: int = 32_768
-    """The last bytes of each container."""
+    """How many of the last bytes of each container's log are kept."""
     total_bytes: int = 512 * 1024
-    """All texts together."""
+    """The size limit of all texts together."""
     events: int = 100
-    """The newest events."""
+    """How many of the newest events are kept."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -51,7 +51,7 @@ class Log:
     pod: str
     container: str
     previous: bool
-    """Whether it is from the run before the last restart."""
+    """Whether the log is from the run before the last restart."""
     content: bytes
     is_truncated: bool
     """Whether the beginning is missing."""
@@ -59,14 +59,14 @@ class Log:
 
 @dataclasses.dataclass(slots=True)
 class CollectedEvidence:
-    """What was read."""
+    """What the collector has read about a canary, before its redaction."""
 
     canary: Json | None = None
     stable: Json | None = None
     pods: Sequence[Json] = ()
     """The pods whose logs are read."""
     pod_count: int = 0
-    """All pods of the canary."""
+    """The number of all pods of the canary."""
     pod_names: frozenset[str] = frozenset()
     events: list[Json] = dataclasses.field(default_factory=list)
     logs: list[Log] = dataclasses.field(default_factory=list)
@@ -101,7 +101,8 @@ class EvidenceCollector:
         self._canary_item = f"{kind} {self._name} and its pods"
 
     async def collect(self, timeout: float) -> CollectedEvidence:
-        """Takes at most ``timeout`` seconds. A failed read does not affect the others."""
+        """Reads the workloads, pods, logs and events within ``timeout`` seconds. A failed read does not affect the
+        others."""
         collected = self._collected
         selectors = self._event_selectors()
         # Listed before the tasks start, because the time can end before a task has run.
@@ -120,7 +121,7 @@ class EvidenceCollector:
         return collected
 
     async def collect_logs(self, pod: Json, timeout: float) -> CollectedEvidence:
-        """Like ``collect``, but reads only the logs of this pod."""
+        """Reads only the logs of this pod, within ``timeout`` seconds."""
         try:
             async with asyncio.timeout(timeout), asyncio.TaskGroup() as group:
                 self._read_logs(pod, group)
@@ -129,7 +130,7 @@ class EvidenceCollector:
         return self._collected
 
     async def _try_read[T](self, item: str, read: Awaitable[T]) -> T | None:
-        """None if it could not be read. The item is then listed as missing."""
+        """The result of the read, or None if it fails. The item is then listed as missing."""
         self._pending[item] = None
         try:
             result = await read
@@ -147,7 +148,8 @@ class EvidenceCollector:
         self._collected.stable = await self._try_read(self._stable_item, read)
 
     async def _read_replica_sets(self) -> None:
-        """Of both versions of a Rollout. Its own template lacks the defaults, which would look like changes."""
+        """Reads the ReplicaSets of both versions of a Rollout. The Rollout's own template lacks the defaults, which
+        would look like changes."""
         old = self._canary.promoted_revision
         new = self._canary.revision
         read = self._client.list(REPLICA_SETS, self._namespace, labels=f"{self._revision_label} in ({old},{new})")
@@ -174,6 +176,7 @@ class EvidenceCollector:
         collected.canary = await self._try_read(self._canary_item, read)
         if collected.canary is None:
             return
+
         spec = mapping(collected.canary.get("spec"))
         if self._revision_label and "template" not in spec:
             group.create_task(self._read_referenced_template(collected.canary))
@@ -183,6 +186,7 @@ class EvidenceCollector:
         if not selector:
             collected.missing.append(f"pods of {name}: the workload has no selector")
             return
+
         listed = await self._try_read(
             f"pods of {name}", self._client.list(PODS, self._namespace, labels=selector, limit=_MAX_LISTED_PODS)
         )
@@ -278,7 +282,8 @@ def build_label_selector(selector: Json) -> str:
 
 
 def choose_pods(pods: Sequence[Json], limit: int) -> list[Json]:
-    """Pods that are not ready or were restarted come first, then the newest ones."""
+    """Up to ``limit`` pods for the evidence. Pods that are not ready or were restarted come first, then the newest
+    ones."""
     newest = sorted(pods, key=lambda pod: text(at(pod, "metadata", "creationTimestamp")), reverse=True)
     return sorted(newest, key=lambda pod: is_ready(pod) and not count_restarts(pod))[:limit]
 
@@ -318,6 +323,7 @@ def list_logs(pod: Json) -> Iterator[tuple[str, bool]]:
             yield name, False
         if was_restarted:
             yield name, True
+
     for container in sequence(at(pod, "spec", "containers")):
         # A container can run before its kubelet has reported it.
         if container.get("name") not in reported:

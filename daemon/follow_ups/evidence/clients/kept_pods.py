@@ -20,11 +20,12 @@ from daemon.util.parsing.lenient import at, sequence, string_map
 from daemon.util.redaction import Redactor, remove_control_characters
 
 _TIMEOUT_SECONDS = 5.0
-"""For reading the logs, and again for their redaction."""
+"""The time limit for reading the logs, and again for their redaction."""
 
 
 class KeptPods:
-    """Uses a ``ConfigMap`` that the ``CanaryRevision`` owns, so that another leader finds it."""
+    """Stores a pod that does not start in a ``ConfigMap`` that the ``CanaryRevision`` owns, so that another leader
+    finds it."""
 
     def __init__(
         self,
@@ -39,16 +40,19 @@ class KeptPods:
         self._find_revisions = find_revisions
 
     async def keep(self, canary: Canary, record: CanaryRevision, start: PodStart, pod: Json) -> str:
-        """Implements ``PodKeeper`` of ``daemon.release.pod_start.task``."""
+        """Stores the state and the logs of the pod, and returns the name of the ConfigMap. Implements ``PodKeeper`` of
+        ``daemon.release.pod_start.task``."""
         name = shorten_name(record.name, f"-{record.attempt}-{start.cause.lower()}")
         # People who may read the record's namespace may not read the logs of another one.
         if name == start.config_map or canary.workload_namespace != record.namespace:
             return start.config_map
+
         collected = await EvidenceCollector(self._client, self._limits, canary).collect_logs(pod, _TIMEOUT_SECONDS)
         deadline = asyncio.get_running_loop().time() + _TIMEOUT_SECONDS
         logs = await store.redact_logs(collected, self._redactor, self._limits, deadline)
         if collected.missing and not logs and start.container:
             raise errors.Unavailable(collected.missing[0])
+
         state = remove_control_characters("\n".join(summary.describe_pod(pod, self._redactor, self._limits)))
         data = store.fit_texts(
             {store.KEPT_POD: state}, logs, log_bytes=self._limits.log_bytes, total_bytes=self._limits.total_bytes

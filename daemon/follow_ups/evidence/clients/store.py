@@ -27,13 +27,13 @@ COLLECTED_AT = "pullback.dev/evidence-at"
 POD_COUNT = "pullback.dev/evidence-pods"
 MISSING = "pullback.dev/evidence-missing"
 KEPT_POD = "pod.txt"
-"""The state of a pod that was kept before the rollback. The other keys of its ConfigMap are logs."""
+"""The key with the state of a pod that was kept before the rollback. The other keys of its ConfigMap are logs."""
 
 _MAX_POD_COUNT_DIGITS = 9
 MAX_MISSING = 40
 _MAX_ANNOTATION_BYTES = 64 * 1024
 _MAX_TOTAL_BYTES = 1_000_000
-"""A ConfigMap can have 1 MiB."""
+"""The most bytes of evidence, whatever the settings allow. A ConfigMap can have 1 MiB."""
 _BEGINNING_CUT = "... cut: the beginning is missing ...\n"
 _END_CUT = "\n... cut: the end is missing ...\n"
 _LABEL_VALUE = re.compile(r"[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?")
@@ -71,7 +71,7 @@ def fit_texts(
 
 
 def keep_beginning(text: str, max_bytes: int) -> str:
-    """At most ``max_bytes``. If the text is longer, the last line says so."""
+    """The beginning of a text, in at most ``max_bytes``. If the text is longer, the last line says so."""
     content = text.encode()
     if len(content) <= max_bytes:
         return text
@@ -81,7 +81,8 @@ def keep_beginning(text: str, max_bytes: int) -> str:
 
 
 def keep_end(text: str, max_bytes: int, *, is_truncated: bool) -> str:
-    """At most ``max_bytes``, if possible complete lines. If the beginning is missing, the first line says so."""
+    """The end of a text, in at most ``max_bytes`` and if possible in complete lines. If the beginning is missing, the
+    first line says so."""
     whole = _BEGINNING_CUT + text if is_truncated else text
     if len(whole.encode()) <= max_bytes:
         return whole
@@ -94,7 +95,7 @@ def keep_end(text: str, max_bytes: int, *, is_truncated: bool) -> str:
 
 
 def build_config_map(record: Rollback, evidence: EvidenceRecord, data: Mapping[str, str]) -> dict[str, Any]:
-    """The object to create. Kubernetes deletes it together with the rollback."""
+    """The ConfigMap with the evidence of a rollback. Kubernetes deletes it together with the rollback."""
     labels = {"app.kubernetes.io/managed-by": "pullback"}
     if _LABEL_VALUE.fullmatch(record.canary.name):
         labels["pullback.dev/canary"] = record.canary.name
@@ -133,13 +134,14 @@ def belongs_to(record: Rollback, existing: Mapping[str, Any]) -> bool:
 
 
 def belongs_to_predecessor(record: Rollback, existing: Mapping[str, Any]) -> bool:
-    """Whether it belongs to a deleted rollback of the same name. Kubernetes will delete it soon."""
+    """Whether the existing ConfigMap belongs to a deleted rollback of the same name. Kubernetes will delete it soon."""
     owners = sequence(at(existing, "metadata", "ownerReferences"))
     return any((owner.get("kind"), owner.get("name")) == (ROLLBACKS.kind, record.name) for owner in owners)
 
 
 def parse_config_map(existing: Mapping[str, Any], now: datetime.datetime) -> EvidenceRecord:
-    """Reads the annotations. People can have changed them, so invalid values are replaced."""
+    """Reads the ``EvidenceRecord`` from the annotations of a ConfigMap. People can have changed them, so invalid values
+    are replaced."""
     metadata = mapping(existing.get("metadata"))
     annotations = mapping(metadata.get("annotations"))
     pods = str(annotations.get(POD_COUNT, ""))
@@ -159,19 +161,22 @@ def parse_config_map(existing: Mapping[str, Any], now: datetime.datetime) -> Evi
 # -- collection and storage
 
 _REDACTION_TIME_FACTOR = 0.5
-"""Redaction has half of the time of the collection. Logs that are not redacted by then are discarded."""
+"""The time for the redaction, as a part of the time for the collection. Logs that are not redacted by then are
+discarded."""
 _FIRST_RETRY_SECONDS = 0.2
 """Time until the first retry of a failed write. It doubles with each failure."""
 _MIN_WRITE_SECONDS = 1.0
 _MAX_UNWRITTEN = 16
-"""Evidence that stays in memory after failed writes. Each has at most ``EvidenceLimits.total_bytes``."""
+"""For how many rollbacks the evidence stays in memory after failed writes. Each has at most
+``EvidenceLimits.total_bytes``."""
 
 type _Evidence = tuple[EvidenceRecord, Mapping[str, str]]
 """The entry for the rollback, and the content of the ConfigMap."""
 
 
 class ConfigMapEvidenceStore:
-    """Implements ``EvidenceStore`` of ``daemon.follow_ups.evidence.task``."""
+    """The ``EvidenceStore`` of ``daemon.follow_ups.evidence.task`` that writes redacted evidence into a
+    ``ConfigMap``."""
 
     def __init__(
         self,
@@ -203,11 +208,13 @@ class ConfigMapEvidenceStore:
                 f"the pods are in namespace {canary.workload_namespace}, and people who may read the evidence in "
                 f"{record.namespace} may not read their logs"
             )
+
         evidence = self._unwritten.get(record.uid)
         if evidence is None:
             evidence = self._unwritten[record.uid] = await self._collect(canary, record, timeout)
             while len(self._unwritten) > _MAX_UNWRITTEN:
                 del self._unwritten[next(iter(self._unwritten))]
+
         deadline = asyncio.get_running_loop().time() + max(timeout, _MIN_WRITE_SECONDS)
         try:
             saved = await self._write(record, evidence, deadline)
@@ -232,11 +239,13 @@ class ConfigMapEvidenceStore:
         pod_count = len(collected.pods) or int(bool(collected.kept_pod))
         if not pod_count and record.trigger is Trigger.CONTROLLER:
             missing.append(f"pods: none was found after {canary.controller} had ended the release")
+
         deadline = asyncio.get_running_loop().time() + _REDACTION_TIME_FACTOR * timeout
         logs = await redact_logs(collected, self._redactor, self._limits, deadline)
         # Under their own keys: for a container that it has just removed, a kubelet answers with an error as the log.
         logs |= {shorten_name(key.removesuffix(".log"), ".kept.log"): (log, False) for key, log in kept.items()}
         missing += collected.missing
+
         diff = await summary.compare_templates(
             _pod_template(collected.stable),
             _pod_template(collected.canary_replica_set or collected.canary),
@@ -307,7 +316,7 @@ class ConfigMapEvidenceStore:
 async def redact_logs(
     collected: CollectedEvidence, redactor: Redactor, limits: EvidenceLimits, deadline: float
 ) -> dict[str, tuple[str, bool]]:
-    """Texts by key, each with whether its beginning is missing."""
+    """The logs without secrets, by their key in the ConfigMap. Each comes with whether its beginning is missing."""
     redacted: dict[str, tuple[str, bool]] = {}
     for log in collected.logs:
         content = log.content

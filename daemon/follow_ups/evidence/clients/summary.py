@@ -26,10 +26,11 @@ from daemon.util.redaction import REDACTED, Redactor
 
 
 _MAX_MESSAGE_LENGTH = 4096
-"""Characters. A container can leave a termination message of 4 KiB."""
+"""The most characters that are copied of a message. A container can leave a termination message of 4 KiB."""
 _UNKNOWN_TIME = datetime.datetime.min.replace(tzinfo=datetime.UTC)
 _NEVER_RAN_REASONS = frozenset({"StartError", "ContainerCannotRun"})
-"""After any other end, the message is the container's own. It can be the end of its log."""
+"""The reasons for the end of a container that has never run. After any other end, the message is the container's own,
+and can be the end of its log."""
 _BEFORE_OUTPUT = re.compile(
     r"probe (?:failed|warning)(?=: (?!HTTP probe failed with statuscode: \d+$|Get \"|dial tcp |timeout: ))"
     r"|lifecycle hook"
@@ -75,7 +76,7 @@ def _describe_search(canary: Canary, record: Rollback, collected: CollectedEvide
 
 
 def write_events(events: Iterable[Json], redactor: Redactor, limits: EvidenceLimits) -> str:
-    """The newest ``limits.events`` in the order of their time, each on one line."""
+    """The text of ``events.txt``: the newest ``limits.events`` in the order of their time, each on one line."""
     unique = {str(at(event, "metadata", "uid") or id(event)): event for event in events}
     ordered = sorted(unique.values(), key=_last_seen)
     newest = ordered[-limits.events :] if limits.events else []
@@ -105,10 +106,12 @@ def describe_pod(pod: Json, redactor: Redactor, limits: EvidenceLimits) -> Itera
     yield f"  created {pod['metadata'].get('creationTimestamp')}, node {node}"
     if status.get("reason") or status.get("message"):
         yield f"  {text(status.get('reason'))}: {_redact_line(status.get('message'), redactor)}"
+
     for condition in sequence(status.get("conditions")):
         reason = f"{text(condition.get('reason'))} {_redact_line(condition.get('message'), redactor)}".strip()
         if reason and condition.get("status") != "True":
             yield f"  condition {condition.get('type')} {condition.get('status')}: {reason}"
+
     for field, one in collector.container_statuses(pod):
         kind = "init container" if field == "initContainerStatuses" else "container"
         ready = "ready" if one.get("ready") else "not ready"
@@ -154,7 +157,7 @@ def _describe_event(event: Json, redactor: Redactor, limits: EvidenceLimits) -> 
 
 
 def _last_seen(event: Json) -> datetime.datetime:
-    """Each component that writes events fills in other time fields."""
+    """When an event last occurred. Each component that writes events fills in other time fields."""
     times = (
         at(event, "series", "lastObservedTime"),
         event.get("lastTimestamp"),
@@ -178,16 +181,16 @@ def _redact_line(message: object, redactor: Redactor) -> str:
 # -- the diff of the pod templates, without secrets
 
 _MAX_TEMPLATE_LENGTH = 256 * 1024
-"""Characters of JSON. Larger templates would take seconds."""
+"""The most characters of JSON in a pod template that is compared. Larger templates would take seconds."""
 _COMMAND_FIELDS = frozenset({"args", "command"})
 _UNREDACTED_FIELDS = frozenset({"image"})
-"""For a pattern, the tag of an image looks like a password after a colon."""
+"""The fields that are never redacted. For a pattern, the tag of an image looks like a password after a colon."""
 
 
 async def compare_templates(
     stable: Mapping[str, Any] | None, canary: Mapping[str, Any] | None, redactor: Redactor
 ) -> str:
-    """A unified diff. Its header says if one of the templates does not exist.
+    """A unified diff of the pod templates of stable and canary. Its header says if one of the templates does not exist.
 
     Each redacted value has a mark such as ``#1a2b``. Equal marks in one diff mean equal values, so that a changed
     secret is visible. References to Secrets stay references.
@@ -199,7 +202,8 @@ async def compare_templates(
 
 
 def redact_templates(templates: Iterable[Json], redactor: Redactor) -> list[Json]:
-    """Copies with the marks of ``compare_templates`` instead of secrets. Templates that are too large are left out."""
+    """Copies of pod templates, with the marks of ``compare_templates`` instead of secrets. Templates that are too large
+    are left out."""
     marking = _TemplateRedactor(redactor)
     return [marking.redact(one) for one in templates if len(json.dumps(one)) <= _MAX_TEMPLATE_LENGTH]
 
@@ -227,7 +231,7 @@ class _TemplateRedactor:
         self._key = secrets.token_bytes(16)
 
     def redact(self, value: Any, field: str = "") -> Any:
-        """A copy of a value. ``field`` is the name of the field that contains it."""
+        """A copy of a value without secrets. ``field`` is the name of the field that contains it."""
         if isinstance(value, Mapping):
             return self._redact_object(value, field)
         if isinstance(value, list):
@@ -251,7 +255,7 @@ class _TemplateRedactor:
         return {str(key): self.redact(one, str(key)) for key, one in document.items()}
 
     def _redact_command(self, arguments: list[Any]) -> list[Any]:
-        """An argument after an option is the value of this option."""
+        """Redacts the arguments of a command. An argument after an option counts as the value of this option."""
         redacted: list[Any] = []
         option = ""
         for argument in arguments:
