@@ -5,7 +5,8 @@ from typing import NamedTuple, override
 
 
 class Advice(NamedTuple):
-    """One or more sentences. ``command`` carries out the last one, and works as it is printed."""
+    """A next step for a person, in one or more sentences. ``command`` carries out the last sentence, and works as it is
+    printed."""
 
     text: str
     command: str = ""
@@ -22,10 +23,12 @@ class Advice(NamedTuple):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Account:
-    """The same sentences for the chat, the pager, ``pullback status`` and the dashboard."""
+    """What a person on call is told about a service. The chat, the pager, ``pullback status`` and the dashboard show
+    the same sentences."""
 
     title: str
-    """Begins with the service. The status does not show it, so the other parts make sense without it."""
+    """The headline, which begins with the service. The status does not show it, so the other parts make sense without
+    it."""
     users: str
     """What users get now."""
     why: str

@@ -4,7 +4,10 @@ from typing import NamedTuple
 
 
 class ControllerAnalysis(NamedTuple):
-    """``text`` is a sentence without its full stop. ``runs`` are the names of AnalysisRuns that have not ended."""
+    """The state of the analysis that a controller runs by itself.
+
+    ``text`` is a sentence without its full stop. ``runs`` are the names of AnalysisRuns that have not ended.
+    """
 
     text: str
     has_failures: bool
@@ -20,7 +23,8 @@ class TeamWebhook(NamedTuple):
 
 
 def describe_failures(subject: str, failed: int, fatal: int) -> str:
-    """``fatal``: so many failures end the release."""
+    """Says how often ``subject`` has failed, and how many more failures end the release. ``fatal`` is the number of
+    failures that ends it."""
     left = fatal - failed
     effect = f"{left} more {'ends' if left == 1 else 'end'} the release" if left > 0 else "this ends the release"
     return f"{subject} failed {failed} of {fatal} possible times, and {effect}"

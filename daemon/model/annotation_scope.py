@@ -36,7 +36,7 @@ def split_name(name: str) -> tuple[str, str]:
 
 
 def list_services(annotations: Mapping[str, str]) -> list[str]:
-    """Those that have an annotation of their own."""
+    """The services that have an annotation with their own prefix."""
     return sorted({split_name(name)[0] for name in annotations} - {""})
 
 
@@ -62,7 +62,7 @@ class AnnotationScope:
     """All annotations of a shared object."""
 
     def follow(self, stored: Mapping[str, str]) -> AnnotationScope:
-        """For a later version of the object."""
+        """Returns the scope for a later version of the object, whose annotations are ``stored``."""
         return dataclasses.replace(self, stored=stored) if self.service else self
 
     def qualify(self, name: str) -> str:

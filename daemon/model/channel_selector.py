@@ -13,12 +13,14 @@ class Subject:
     """What selectors know about a canary."""
 
     namespaces: frozenset[str]
-    """That of its object, and that of its pods. They differ only with the consent of the second (invariant 11)."""
+    """The namespace of the canary's object, and that of its pods. They differ only with the consent of the second
+    (invariant 11)."""
     labels: Mapping[str, str]
 
 
 def describe_subject(ref: CanaryRef, canary: Canary | None, workload: Workload | None) -> Subject:
-    """A label of the canary's object has priority over that of its pod template."""
+    """Collects the namespaces and labels of a canary. A label of the canary's object has priority over that of its pod
+    template."""
     pod_labels = workload.labels if workload is not None else {}
     if canary is None:
         return Subject(frozenset({ref.namespace}), pod_labels)
@@ -27,10 +29,10 @@ def describe_subject(ref: CanaryRef, canary: Canary | None, workload: Workload |
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ChannelSelector:
-    """All parts must match. An empty part matches everything."""
+    """Selects the notices that a channel gets. All parts must match. An empty part matches everything."""
 
     namespaces: tuple[str, ...] = ()
-    """Names, in which ``*`` stands for any text."""
+    """The names of the selected namespaces, in which ``*`` stands for any text."""
     labels: tuple[tuple[str, str], ...] = ()
     severities: tuple[Severity, ...] = ()
 
@@ -38,9 +40,10 @@ class ChannelSelector:
         return not self.namespaces or any(fnmatch.fnmatchcase(namespace, one) for one in self.namespaces)
 
     def selects(self, subject: Subject, severity: Severity, *, has_begun: bool = False) -> bool:
-        """``has_begun``: the channel has a part of the story, so it gets the rest even if the labels have changed.
+        """Whether the channel gets a notice of this severity about ``subject``.
 
-        That is a claim of an object in the namespace, so it never replaces ``namespaces``.
+        ``has_begun``: the channel has a part of the story, so it gets the rest even if the labels have changed. That is
+        a claim of an object in the namespace, so it never replaces ``namespaces``.
         """
         if not any(map(self.includes_namespace, subject.namespaces)):
             return False

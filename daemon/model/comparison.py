@@ -19,7 +19,7 @@ _Number = Annotated[int, msgspec.Meta(ge=0, le=10**15)]
 class Counts(NamedTuple):
     requests: _Number = 0
     harmed: _Number = 0
-    """Those that failed, hung, or were refused or redirected."""
+    """The requests that failed, hung, or were refused or redirected."""
     timed: _Number = 0
     milliseconds: _Number = 0
     """What the ``timed`` requests took together."""
@@ -39,18 +39,18 @@ class Counts(NamedTuple):
 class Answers(NamedTuple):
     counts: Counts = Counts()
     statuses: tuple[tuple[str, _Number], ...] = ()
-    """The most frequent ones, without plain successes."""
+    """The most frequent statuses with their counts, without plain successes."""
 
 
 class Row(NamedTuple):
     endpoint: str
-    """Empty for all requests."""
+    """The endpoint that the row is about. Empty for all requests."""
     canary: Answers
     stable: Answers
 
 
 class Period(NamedTuple):
-    """The times are seconds since 1970."""
+    """What both versions have answered between ``start`` and ``end``, which are seconds since 1970."""
 
     start: _Number
     end: _Number
@@ -62,17 +62,17 @@ class Period(NamedTuple):
 class StoredComparison:
     attempt: int
     rows: tuple[Row, ...] = ()
-    """All requests, and then the endpoints that differ most."""
+    """The row for all requests, and then those of the endpoints that differ most."""
     course: tuple[Period, ...] = ()
     final: bool = False
-    """It includes the last requests of the analysis."""
+    """The comparison includes the last requests of the analysis."""
 
     def dump(self) -> str:
         return msgspec.json.encode(self).decode()
 
 
 def read_comparison(record: CanaryRevision | None) -> StoredComparison | None:
-    """None if it is missing, unreadable, or about an earlier analysis."""
+    """The comparison that a record stores. None if it is missing, unreadable, or about an earlier analysis."""
     if record is None or not record.comparison:
         return None
     try:

@@ -15,11 +15,11 @@ from daemon.model.version import ABSENT, UNKNOWN, Version
 from daemon.util.parsing.text import abridge
 
 _MAX_NAMED = 3
-"""Of keys, ConfigMaps or pods in one sentence. The next step must still fit into a page."""
+"""The most keys, ConfigMaps or pods that one sentence names. The next step must still fit into a page."""
 
 
 class _Stored(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
-    """The names of the fields are a stored format."""
+    """The base of the stored classes. The names of their fields are a stored format."""
 
 
 class ConfigChange(_Stored, frozen=True):
@@ -41,7 +41,10 @@ class ConfigChange(_Stored, frozen=True):
 
 
 class RecordedVersion(_Stored, frozen=True):
-    """A change between releases belongs to no version, so it replaces the digest in all that had the old content."""
+    """One version in the log of a service.
+
+    A change between releases belongs to no version, so it replaces the digest in all that had the old content.
+    """
 
     release: str
     """``Canary.release``. For the stable Deployment of a canary without a controller, the hash of its template."""
@@ -50,22 +53,23 @@ class RecordedVersion(_Stored, frozen=True):
     version: Version
     recorded_at: datetime.datetime
     changes: tuple[ConfigChange, ...] = ()
-    """From the version that was stable before."""
+    """The changes of ConfigMaps from the version that was stable before."""
     changed_later: tuple[str, ...] = ()
-    """The ConfigMaps that have changed between releases since."""
+    """The ConfigMaps that have changed between releases since this version was recorded."""
     suffix: str = ""
-    """Tells it apart from an earlier version with the same images."""
+    """The suffix of the name that tells this version apart from an earlier one with the same images."""
     is_undo: bool = False
     is_repeated: bool = False
-    """Its last release has only restarted or relabelled it."""
+    """The last release of this version has only restarted or relabelled it."""
     is_restored: bool = False
-    """Such a release has removed what a stopped one had left. Unlike an undo, it blames no earlier stable version."""
+    """A release that only repeated this version has removed what a stopped release had left. Unlike an undo, it blames
+    no earlier stable version."""
     is_partial: bool = False
     """Stable has got the new content of a canary without its images, by a checksum in both templates."""
 
     @property
     def has_new_content(self) -> bool:
-        """Whether its last release has changed a ConfigMap."""
+        """Whether the last release of this version has changed a ConfigMap."""
         return bool(self.changes) and not self.is_repeated
 
     @property
@@ -80,23 +84,26 @@ class Leftover(_Stored, frozen=True):
     changes: tuple[ConfigChange, ...]
     since: datetime.datetime
     replaced_at: datetime.datetime | None = None
-    """When the last of these ConfigMaps got other content."""
+    """When the last of the changed ConfigMaps got other content."""
     pods: tuple[str, ...] = ()
-    """The stable pods that have started with that data."""
+    """The stable pods that have started with the left content."""
     harm: str = ""
-    """How requests have failed while those pods served, outside a bake. It stays until the last of them is gone."""
+    """How requests have failed while ``pods`` served, outside a bake. It stays until the last of these pods is gone."""
 
     @property
     def is_shared(self) -> bool:
-        """Otherwise Flagger's primary has the content in its own copy."""
+        """Whether the stable pods read the changed ConfigMaps themselves. Otherwise Flagger's primary has the content
+        in its own copy."""
         return all(change.is_shared for change in self.changes)
 
 
 class ConfigHistory(_Stored, frozen=True):
+    """The log of a service: its last versions, and the content that a stopped or undone release has left."""
+
     stable: tuple[RecordedVersion, ...] = ()
     """The version that serves, and then those before it."""
     candidate: RecordedVersion | None = None
-    """That of the last release, until its promotion."""
+    """The version of the last release, until its promotion."""
     is_stopped: bool = False
     """The release of ``candidate`` has ended."""
     leftover: Leftover | None = None
@@ -121,7 +128,7 @@ class ConfigHistory(_Stored, frozen=True):
 
     @property
     def versions(self) -> tuple[RecordedVersion, ...]:
-        """The newest first."""
+        """The candidate and the stable versions, the newest first."""
         return self.stable if self.candidate is None else (self.candidate, *self.stable)
 
     @property
@@ -144,7 +151,7 @@ class ConfigHistory(_Stored, frozen=True):
 
     @property
     def digests(self) -> set[str]:
-        """Of all content that needs a copy."""
+        """The digests of all content that needs a copy."""
         named = {*recorded.version.config_maps.values() for recorded in self.versions}
         return named.union(change.before for change in self.left_changes) - {UNKNOWN, ABSENT}
 
@@ -157,11 +164,12 @@ class ConfigHistory(_Stored, frozen=True):
         return next((recorded for recorded in named if recorded.recorded_at <= at), named[-1] if named else None)
 
     def list_needed_changes(self) -> tuple[ConfigChange, ...]:
-        """Those that a revert must undo to be of any help, because no earlier spec of the pods can end the harm."""
+        """The changes that a revert must undo to be of any help, because no earlier spec of the pods can end the
+        harm."""
         return self.left_changes or self.list_sole_changes()
 
     def list_sole_changes(self) -> tuple[ConfigChange, ...]:
-        """Those of the version that serves, if nothing else tells it from the last good one."""
+        """The changes of the version that serves, if nothing else tells it from the last good one."""
         match self.lineage:
             case Lineage([serving, last_good, *_], None) if serving.version.has_spec_of(last_good.version):
                 return serving.changes
@@ -188,12 +196,12 @@ def read_history(stored: str) -> ConfigHistory | None:
 
 
 def add_suffix(name: str, recorded: RecordedVersion | None) -> str:
-    """``v2+3fa1c2`` for a version that has the images of ``v2``."""
+    """Adds the suffix of a version to its name: ``v2+3fa1c2`` for a version that has the images of ``v2``."""
     return f"{name}+{recorded.suffix}" if name and recorded is not None and recorded.suffix else name
 
 
 def are_few(pods: Sequence[str], ready_pods: int) -> bool:
-    """Whether they may stop at once, because at least half of the ready pods keep serving."""
+    """Whether ``pods`` may stop at once, because at least half of the ready pods keep serving."""
     return 2 * len(pods) <= ready_pods
 
 

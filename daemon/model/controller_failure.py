@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 
 class FailureKind(enum.StrEnum):
-    """``spec.failure.kind`` of a ``Rollback``."""
+    """Why a controller has stopped a release: ``spec.failure.kind`` of a ``Rollback``."""
 
     DEADLINE = "Deadline"
     """The release has made no progress within the controller's deadline."""
@@ -14,11 +14,11 @@ class FailureKind(enum.StrEnum):
     MEASUREMENT = "Measurement"
     """A check had no result, so it says nothing about the version."""
     WEBHOOK = "Webhook"
-    """A rollback webhook of the team has requested it."""
+    """A rollback webhook of the team has requested the stop."""
     ABORT = "Abort"
     """An abort without a reason, as people request it."""
     INVALID_SPEC = "InvalidSpec"
-    """The controller refuses its object. It ends no release, so no record has this kind."""
+    """The controller refuses its object. That ends no release, so no record has this kind."""
     UNKNOWN = "Unknown"
 
 

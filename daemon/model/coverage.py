@@ -22,13 +22,14 @@ class Fault(enum.StrEnum):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Coverage:
-    """``remedy`` makes Pullback see more of the ``missed`` faults."""
+    """The faults that Pullback would see in the traffic of a service. ``remedy`` makes it see more of the ``missed``
+    faults."""
 
     seen: frozenset[Fault]
     protocol: str = HTTP
     remedy: str = ""
     blind_spots: frozenset[BlindSpot] = frozenset()
-    """Those that follow from the source of the counters."""
+    """The blind spots that follow from the source of the counters."""
 
     @property
     def missed(self) -> list[Fault]:
@@ -38,7 +39,7 @@ class Coverage:
         return _list(self.missed)
 
     def describe(self) -> str:
-        """A sentence without its full stop."""
+        """Says which faults Pullback sees and which it can miss, in a sentence without its full stop."""
         seen = _list([fault for fault in Fault if fault in self.seen]) or "no fault"
         missed = f", and can miss {self.describe_missed()}" if self.missed else ""
         return f"In {self.protocol} traffic, Pullback sees {seen}{missed}"
@@ -54,7 +55,8 @@ class Coverage:
 
 
 def read_coverage(document: object) -> Coverage | None:
-    """The reverse of ``as_json``. None for the evidence of an earlier version, which has no coverage."""
+    """Parses the result of ``as_json``. Returns None for the evidence of an earlier version of Pullback, which has no
+    coverage."""
     fields = mapping(document)
     if not fields:
         return None

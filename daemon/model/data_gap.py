@@ -8,4 +8,4 @@ class DataGap(NamedTuple):
     age: float | None
     """Seconds since the API server last confirmed the data. None if the data has never been complete."""
     has_failed: bool
-    """False while the first read only takes its time."""
+    """Whether a read has failed. False while the first read only takes its time."""

@@ -6,11 +6,11 @@ from typing import NamedTuple
 
 class _Report(NamedTuple):
     at: datetime.datetime
-    """When it last happened."""
+    """When the event last happened."""
     reason: str
     message: str
 
 
 class Event(_Report):
     container: str = ""
-    """Empty if it is about the whole object. It is no part of the tuple."""
+    """The container that the event is about, or empty for the whole object. This attribute is no part of the tuple."""

@@ -19,31 +19,31 @@ MANAGERS: Mapping[str, FollowUpKind] = {
     "kustomize-controller": FollowUpKind.KUSTOMIZATION,
     "helm-controller": FollowUpKind.HELM_RELEASE,
 }
-"""Names in ``metadata.managedFields``."""
+"""The kind of object that each GitOps controller follows, by the controller's name in ``metadata.managedFields``."""
 TRACKING_ANNOTATION = "argocd.argoproj.io/tracking-id"
 TRACKING_LABEL = "argocd.argoproj.io/instance"
 _SHARED_LABEL = "app.kubernetes.io/instance"
-"""The default of Argo CD before version 3. Most Helm charts set it too."""
+"""The default tracking label of Argo CD before version 3. Most Helm charts set it too."""
 API_GROUPS = {
     FollowUpKind.APPLICATION: "argoproj.io",
     FollowUpKind.KUSTOMIZATION: "kustomize.toolkit.fluxcd.io",
     FollowUpKind.HELM_RELEASE: "helm.toolkit.fluxcd.io",
 }
 _OBJECT_NAME = re.compile(r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?")
-"""An annotation can have any value, and the name becomes part of a URL path."""
+"""Matches a valid name of an object. An annotation can have any value, and the name becomes part of a URL path."""
 
 
 class Undo(enum.Enum):
     """When a GitOps controller writes the value in Git again."""
 
     BY_ITSELF = enum.auto()
-    """It corrects drift: Argo CD within seconds, Flux at its interval."""
+    """The controller corrects drift: Argo CD within seconds, Flux at its interval."""
     UNKNOWN = enum.auto()
     """The GitOps object cannot be read."""
     AT_NEXT_SYNC = enum.auto()
-    """With the next commit, upgrade or manual sync, or when it is resumed."""
+    """The controller writes the value with the next commit, upgrade or manual sync, or when it is resumed."""
     NEVER = enum.auto()
-    """A rule makes it keep the value in the cluster, also if a commit changes the field."""
+    """A rule makes the controller keep the value in the cluster, also if a commit changes the field."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ import msgspec
 from daemon.util.parsing.text import truncate_line
 
 NAME = "releases"
-"""The name of the object in each namespace."""
+"""The name of the ``Freeze`` object in each namespace."""
 ANY_CONFIGS = "*"
 _MAX_TEXT_LENGTH = 1000
 
@@ -39,13 +39,14 @@ class Passage(msgspec.Struct, frozen=True, rename="camel"):
     by: str = ""
     reason: str = ""
     version: str = ""
-    """Empty for the next version, until the leader has seen one."""
+    """The version that is let through. Empty for the next version, until the leader has seen one."""
     configs: str = ANY_CONFIGS
-    """See ``FreezeFacts.configs``. Any, until the controller has noticed the version."""
+    """The configuration that is let through, as in ``FreezeFacts.configs``. It is ``ANY_CONFIGS`` until the controller
+    has noticed the version."""
     last_step: str = ""
     """Where Flagger was at the time of the passage. It is only compared for equality."""
     stable: str = ""
-    """The stable version at that time. The person accepts it too."""
+    """The stable version at the time of the passage. The person accepts it too."""
 
 
 class Share(msgspec.Struct, frozen=True, rename="camel"):
@@ -56,7 +57,7 @@ class Share(msgspec.Struct, frozen=True, rename="camel"):
     version: str = ""
     configs: str = ""
     has_users: bool = False
-    """Also by a header, a cookie or a mirror."""
+    """The canary had users, also if only by a header, a cookie or a mirror."""
     weight: float = 0.0
     rules: dict[str, float] = {}
     """By ``name_rule``, the percentage of each rule that led to the canary."""
@@ -64,16 +65,16 @@ class Share(msgspec.Struct, frozen=True, rename="camel"):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Freeze:
-    """The object. ``passages`` and ``shares`` are by the name of the canary."""
+    """One parsed ``Freeze`` object. ``passages`` and ``shares`` are by the name of the canary."""
 
     namespace: str
     requests: tuple[Request, ...]
     passages: Mapping[str, Passage] = frozendict()
     shares: Mapping[str, Share] | None = None
-    """None until the leader has stored them."""
+    """What each canary had when the freeze began. None until the leader has stored that."""
     since: datetime.datetime | None = None
     uid: str = ""
-    """Empty while only annotations of an earlier release state the freeze."""
+    """The UID of the object. Empty while only annotations of an earlier release state the freeze."""
     resource_version: str = ""
 
 
@@ -88,7 +89,7 @@ class CanaryFreeze:
     version: str = ""
     stable: str = ""
     passage: Passage | None = None
-    """It can be for another version than the deployed one."""
+    """The passage of the canary. It can be for another version than the deployed one."""
     share: Share | None = None
     """The most that the deployed version may have. None if it keeps whatever it has now."""
     is_stable_replaced: bool = False

@@ -26,7 +26,7 @@ class ImageDigest:
     image: str
     """The image as the pod template names it."""
     digest: str
-    """``sha256:…``."""
+    """The digest, in the form ``sha256:…``."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -101,7 +101,7 @@ class OnAlert(enum.StrEnum):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class PromotionPolicy:
-    """``approvals`` people must approve a promotion, each at most ``expires`` seconds earlier.
+    """The rules of a promotion: ``approvals`` people must approve it, each at most ``expires`` seconds earlier.
 
     ``bake`` is the bake time after the promotion in seconds.
     """
@@ -123,16 +123,17 @@ class GateProfile:
     """Success criteria: checked at each ``rollout`` webhook, and over the whole soak time before the next increase."""
     load: str = ""
     stages: tuple[Stage, ...] = ()
-    """Ascending by weight."""
+    """The stages of a release, ascending by weight."""
     promotion: PromotionPolicy = PromotionPolicy()
     enforce: bool = False
     """Under the stage driver, no other client may raise the weight."""
     chosen: GateProfile | None = dataclasses.field(default=None, compare=False, repr=False, kw_only=True)
-    """The same profile without the soak times and the approval that are only defaults. ``None``: it has none."""
+    """This profile without the soak times and the approval that are only defaults. ``None`` if it has no such
+    defaults."""
 
     @property
     def first_checks(self) -> tuple[str, ...]:
-        """Those that a version passes before its first request."""
+        """The checks that a version passes before its first request."""
         return (*self.confirm_rollout, *self.pre_rollout)
 
 
@@ -189,7 +190,7 @@ class RejectedWebhook:
     canary: CanaryRef | None
     address: str
     status: int
-    """401: no valid credentials; 403: credentials of another namespace."""
+    """The HTTP status of the answer: 401 without valid credentials, and 403 with those of another namespace."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

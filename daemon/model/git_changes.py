@@ -21,7 +21,8 @@ _STABLE_VALUE = re.compile("stable|primary", re.IGNORECASE)
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Commit:
-    """``owner`` can undo ``change``. ``advice`` says what to commit, so that the change lasts."""
+    """A commit that a person must make, because ``owner`` can undo ``change``. ``advice`` says what to commit, so that
+    the change lasts."""
 
     owner: FieldOwner
     change: str
@@ -41,7 +42,8 @@ def plan_pause(owner: FieldOwner) -> Commit:
 
 
 def describe_values(owner: FieldOwner, before: float, after: float) -> str:
-    """Continues ``describe_commit``. Empty unless exactly one Helm value of the owner has the weight ``before``."""
+    """Names the Helm values that hold the weight, in a clause that continues ``describe_commit``. Empty unless exactly
+    one Helm value of the owner has the weight ``before``."""
     canary = [path for path, one in owner.weight_values if one == before and not _STABLE_VALUE.search(path)]
     stable = [path for path, one in owner.weight_values if one == 100 - before and _STABLE_VALUE.search(path)]
     if len(canary) != 1 or len(stable) > 1:

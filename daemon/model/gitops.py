@@ -79,7 +79,8 @@ class GitOpsState:
     suspension: Suspension | None
     writer: str = ""
     corrects_drift: bool = True
-    """False for a ``HelmRelease`` without drift detection. It writes only during an upgrade."""
+    """Whether the controller corrects drift. False for a ``HelmRelease`` without drift detection, which writes only
+    during an upgrade."""
     parent: str = ""
     """The ``Application`` that deploys this ``Application``."""
     synced_at: datetime.datetime | None = None
@@ -87,7 +88,7 @@ class GitOpsState:
     is_deploying: bool = False
     """A sync or a reconciliation has begun. It still writes after a suspension."""
     is_suspended_by_team: bool = False
-    """Its controller does not revert changes, and that is no loan of Pullback."""
+    """The controller of the object does not revert changes, and that is no loan of Pullback."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -29,7 +29,8 @@ class LogEntry(Protocol):
 
     @property
     def is_undo(self) -> bool:
-        """Its release has returned to the last good version. The log can lack that one, or have another stamp."""
+        """Whether the release of this entry has returned to the last good version. The log can lack that version, or
+        have another stamp."""
         ...
 
     @property
@@ -59,5 +60,5 @@ class Lineage[Entry: LogEntry]:
 
 
 def trace[Entry: LogEntry](entries: Sequence[Entry]) -> Lineage[Entry]:
-    """``entries`` are all that stable has run, the newest first."""
+    """Builds the stack from ``entries``, which are all versions that stable has run, the newest first."""
     return functools.reduce(Lineage.after, reversed(entries), Lineage())

@@ -37,17 +37,22 @@ class Mark:
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
 class Loan:
+    """A field of a team's object that Pullback can change for a time."""
+
     name: str
     kinds: tuple[str, ...]
     path: Path
     value_type: type
-    """Anybody who may annotate the object can write a mark, so an original of another type counts as absent."""
+    """The type of the field. Anybody who may annotate the object can write a mark, so an original of another type
+    counts as absent."""
     value: bool | int | str | None = None
     """What Pullback writes. None removes the field, unless the caller or ``choose_value`` has a value."""
     is_switch: bool = False
-    """A team can want the same value. A manifest that states it without the mark takes the loan over."""
+    """A team can want the same value as Pullback. A manifest that states that value without the mark takes the loan
+    over."""
     added_with: Path = ()
-    """The API server fills this parent with defaults. It goes with the field, unless the team has added to it."""
+    """A parent of the field that the API server fills with defaults. It is removed with the field, unless the team has
+    added to it."""
 
     @property
     def annotation(self) -> str:
@@ -66,7 +71,10 @@ class Loan:
 
 
 class _Interval(Loan):
-    """Any change makes Flagger look within ten seconds. ``1m`` becomes ``1m1ms``, and the default is a minute."""
+    """The loan of Flagger's interval. Any change of it makes Flagger look within ten seconds.
+
+    ``1m`` becomes ``1m1ms``, and the default is a minute.
+    """
 
     @override
     def choose_value(self, _original: Any) -> str:
@@ -74,7 +82,8 @@ class _Interval(Loan):
 
 
 class _Selector(Loan):
-    """A client-side apply merges selectors, so it can leave a mix of both that selects no pod."""
+    """The loan of a Service's selector. A client-side apply merges selectors, so it can leave a mix of both that
+    selects no pod."""
 
     @override
     def is_own(self, present: Any, mark: Mark) -> bool:
@@ -89,27 +98,31 @@ _ROLLOUT = ("Rollout",)
 _ANALYSIS = ("spec", "analysis")
 
 SUSPEND = Loan("suspend", _CANARY, ("spec", "suspend"), bool, value=True, is_switch=True)
+"""Suspends Flagger, to keep it at rest at 0% and in a freeze."""
 READY_THRESHOLD = Loan("ready-threshold", _CANARY, (*_ANALYSIS, "canaryReadyThreshold"), int, value=200)
-"""Either keeps Flagger at rest at 0% and in a freeze. With 200%, a single pod is not enough either."""
+"""Keeps Flagger at rest at 0% and in a freeze, as ``SUSPEND`` does. With 200%, even a single pod is not enough."""
 DEADLINE = Loan("progress-deadline", _CANARY, ("spec", "progressDeadlineSeconds"), int, value=1)
+"""Shortens the progress deadline, so that Flagger accepts a rollback sooner."""
 INTERVAL = _Interval("interval", _CANARY, (*_ANALYSIS, "interval"), str)
-"""Both make Flagger accept a rollback sooner."""
+"""Changes the interval of the analysis, so that Flagger accepts a rollback sooner."""
 SKIP_ANALYSIS = Loan("skip-analysis", _CANARY, ("spec", "skipAnalysis"), bool, value=True, is_switch=True)
+"""Lets Flagger promote a revert at once, without an analysis."""
 RESUME = Loan("resume", _CANARY, ("spec", "suspend"), bool, value=False, is_switch=True)
-"""Both let Flagger promote a revert at once."""
+"""Ends a suspension, so that Flagger can promote a revert at once."""
 WEBHOOKS = Loan("webhooks", _CANARY, (*_ANALYSIS, "webhooks"), list)
-"""Pullback knows its entries by their URLs, and removes only those. So this mark lasts only for one write."""
+"""The webhooks of a ``Canary``. Pullback knows its entries by their URLs, and removes only those. So this mark lasts
+only for one write."""
 
 PAUSE = Loan("pause", _ROLLOUT, ("spec", "paused"), bool, value=True, is_switch=True)
 """Holds a Rollout that cannot wait in a pause step."""
 READY_DELAY = Loan("ready-delay", _ROLLOUT, ("spec", "minReadySeconds"), int)
 """Keeps a Rollout at 0% in a strike or a freeze, and stable its pods while a Service is pinned."""
 ROLLOUT_DEADLINE = Loan("progress-deadline", _ROLLOUT, ("spec", "progressDeadlineSeconds"), int, value=10**9)
-"""Lets that delay last as long as a freeze or a pin."""
+"""Lets the delay of ``READY_DELAY`` last as long as a freeze or a pin."""
 STABLE_SERVICE = Loan("stable-service", _ROLLOUT, ("spec", "strategy", "canary", "stableService"), str)
-"""Without a router, this takes the users from canary pods that do not answer."""
+"""Takes the users from canary pods that do not answer, in a Rollout without a router."""
 ROLLBACK_WINDOW = Loan("rollback-window", _ROLLOUT, ("spec", "rollbackWindow"), dict)
-"""With this field, Argo Rollouts undoes the abort of a recent revision."""
+"""Removes the rollback window. With that field, Argo Rollouts undoes the abort of a recent revision."""
 
 SCALE_UP = Loan(
     name="scale-up",
@@ -120,7 +133,8 @@ SCALE_UP = Loan(
     is_switch=True,
     added_with=("spec", "behavior"),
 )
-"""By default an autoscaler ignores a workload with 0 replicas, but not with the feature HPAScaleToZero."""
+"""Keeps a HorizontalPodAutoscaler from scaling up. By default it ignores a workload with 0 replicas, but not with the
+feature HPAScaleToZero."""
 PAUSED_REPLICAS = Loan(
     name="paused-replicas",
     kinds=("ScaledObject",),
@@ -129,15 +143,16 @@ PAUSED_REPLICAS = Loan(
     value="0",
     is_switch=True,
 )
-"""KEDA keeps this number of replicas, and ignores all triggers."""
+"""Pauses a ScaledObject at 0 replicas. KEDA then keeps that number, and ignores all triggers."""
 SELECTOR = _Selector("selector", ("Service",), ("spec", "selector"), dict)
 """Leads the canary's Service to the stable pods, if its route cannot be written."""
 
 FLUX_SUSPEND = Loan("suspend", ("Kustomization", "HelmRelease"), ("spec", "suspend"), bool, value=True, is_switch=True)
+"""Suspends a Flux object, so that Git does not undo a rollback or a revert."""
 SELF_HEAL = Loan(
     "self-heal", ("Application",), ("spec", "syncPolicy", "automated", "selfHeal"), bool, value=False, is_switch=True
 )
-"""Both keep Git from undoing a rollback or a revert."""
+"""Switches the self-heal of Argo CD off, so that Git does not undo a rollback or a revert."""
 
 LOANS = (
     SUSPEND,

@@ -13,7 +13,8 @@ from daemon.util.errors import PullbackError
 # -- buttons in chat messages
 
 MAX_BUTTON_TARGET_LENGTH = 600
-"""Slack rejects a whole message if the value of one button has more than 2,000 characters."""
+"""The longest target of a button. Slack rejects a whole message if the value of one button has more than 2,000
+characters."""
 
 
 class Button(enum.StrEnum):
@@ -169,9 +170,10 @@ class NoticeSummary:
     """Name of the ``Rollback``, or of the ``CanaryRevision`` of a promotion or gate."""
     canary_uid: str
     record_uid: str
-    """Empty for a promotion or gate."""
+    """The UID of the ``Rollback``. Empty for a promotion or gate."""
     state: RollbackState
-    """``COMPLETED`` for a promotion. ``AT_ZERO`` for a closed gate, and later ``COMPLETED``."""
+    """The state of the rollback. A promotion has ``COMPLETED``. A closed gate has ``AT_ZERO``, and later
+    ``COMPLETED``."""
     severity: Severity
     title: str
     """One line: where, and what has happened."""
@@ -191,9 +193,9 @@ class NoticeSummary:
     is_drill: bool = False
     canary_kind: ObjectKind = FLAGGER_CANARY
     canary_object: str = dataclasses.field(default="", kw_only=True)
-    """``Canary.own_object_name``."""
+    """The name of the object of a canary without a controller: ``Canary.own_object_name``."""
     revert_target: str = ""
-    """What the printed revert has after ``--to``. Its button brings the same version back."""
+    """What the printed revert command has after ``--to``. The revert button brings the same version back."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ class Overrule(NamedTuple):
     by: str
     reason: str = ""
     ends_at: datetime.datetime | None = None
-    """The end of the bake. None before the promotion."""
+    """When the overrule ends, which is the end of the bake. None before the promotion."""
 
 
 class JudgedVersion(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
@@ -20,12 +20,13 @@ class JudgedVersion(msgspec.Struct, frozen=True, omit_defaults=True, rename="cam
 
     version: Version
     content_hash: str
-    """Of the workload. It also covers the annotations in which charts put the checksums of their configuration."""
+    """The ``content_hash`` of the workload. It also covers the annotations in which charts put the checksums of their
+    configuration."""
     config_digests: str = ""
     """Flagger's digests of the ConfigMaps and Secrets."""
 
     def is_same(self, other: JudgedVersion) -> bool:
-        """In doubt it is another version, which the detection judges as usual."""
+        """Whether both are the same version. In doubt they are not, so the detection judges the new one as usual."""
         if not self.version.matches(other.version) or self.config_digests != other.config_digests:
             return False
         return have_same_checksums(self, other) or (self.version.is_known and other.version.is_known)

@@ -6,7 +6,7 @@ import enum
 
 
 class StartCause(enum.StrEnum):
-    """If pods differ, the first of these causes explains the release."""
+    """Why a pod is not ready. If pods differ, the first of these causes explains the release."""
 
     IMAGE = "Image"
     CONFIGURATION = "Configuration"
@@ -21,7 +21,7 @@ class StartCause(enum.StrEnum):
     PROBE = "Probe"
     """A probe has not passed yet. Only the controller's deadline tells this from a slow start."""
     WAITING = "Waiting"
-    """For a new node, a volume or an init container."""
+    """The pod waits for a new node, a volume or an init container."""
     UNKNOWN = "Unknown"
     """The pods could not be read."""
 
@@ -31,7 +31,10 @@ _NO_FAULTS = frozenset({StartCause.PROBE, StartCause.WAITING, StartCause.UNKNOWN
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class PodStart:
-    """``status.podStart`` of a ``CanaryRevision``. It outlives the pods, and contains nothing from a log."""
+    """Why the pods of a release are not ready: ``status.podStart`` of a ``CanaryRevision``.
+
+    It outlives the pods, and contains nothing from a log.
+    """
 
     cause: StartCause
     since: datetime.datetime
@@ -42,11 +45,11 @@ class PodStart:
     is_promotion: bool = False
     """The pods are those of the stable Deployment, which takes the revision over."""
     is_lasting: bool = False
-    """It has lasted for two minutes."""
+    """The fault or the slow start has lasted for two minutes."""
     config_map: str = ""
-    """Keeps the state and the logs of ``pod`` for the evidence."""
+    """The ConfigMap that keeps the state and the logs of ``pod`` for the evidence."""
 
     @property
     def is_fault(self) -> bool:
-        """Otherwise the pods can be starting slowly."""
+        """Whether the cause is a fault. Otherwise the pods can be starting slowly."""
         return self.cause not in _NO_FAULTS

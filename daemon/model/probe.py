@@ -13,7 +13,10 @@ _PROBE = re.compile(r"(?P<port>[a-z0-9-]{0,15})(?P<target>/[\w./~%?=&:@+-]{0,199
 
 
 class Probe(NamedTuple):
-    """``port`` is the number or the name of a container's port. ``target`` is a path, and can have a query."""
+    """A request that is safe to send to a pod.
+
+    ``port`` is the number or the name of a container's port. ``target`` is a path, and can have a query.
+    """
 
     port: str
     target: str
@@ -24,18 +27,19 @@ class Probe(NamedTuple):
 
     @property
     def path(self) -> str:
-        """For texts, because a query can have a secret."""
+        """The target without its query. Texts use it, because a query can have a secret."""
         return self.target.partition("?")[0]
 
 
 def parse_probe(text: str) -> Probe | None:
-    """Such as ``8080/cart``. The port is empty if the text has only a path."""
+    """Parses a text such as ``8080/cart``. The port is empty if the text has only a path."""
     found = _PROBE.fullmatch(text.strip())
     return Probe(found["port"], found["target"]) if found else None
 
 
 def read_probes(value: str) -> tuple[Probe, ...]:
-    """Empty unless each entry of the annotation has a port and a path, and they are few enough."""
+    """Parses the annotation ``pullback.dev/probe``. The result is empty unless each entry has a port and a path, and
+    they are few enough."""
     entries = [parse_probe(entry) for entry in value.split(",", MAX_PROBES)]
     probes = tuple(probe for probe in entries if probe is not None and probe.port)
     return probes if len(probes) == len(entries) <= MAX_PROBES else ()
@@ -46,5 +50,5 @@ def write_probes(probes: Iterable[Probe]) -> str:
 
 
 def name_probes(probes: Iterable[Probe]) -> str:
-    """Each text that rests on probes has these words."""
+    """Names the probes by their paths. Each text that rests on probes has these words."""
     return f"the probes of {', '.join(dict.fromkeys(probe.path for probe in probes))}"

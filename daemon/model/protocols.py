@@ -78,7 +78,8 @@ class CanaryClient(Protocol):
     """Writes annotations and settings of canary objects."""
 
     async def annotate(self, canary: Canary, annotations: Mapping[str, str | None]) -> Canary:
-        """None removes an annotation. Raises Conflict if the object has changed."""
+        """Writes annotations of the canary's object. The value None removes one. Raises Conflict if the object has
+        changed."""
         ...
 
     async def restrain(self, canary: Canary, enforcement: Enforcement) -> Canary:
@@ -98,7 +99,7 @@ class CanaryClient(Protocol):
     async def borrow(self, canary: Canary, loan: Loan) -> Canary: ...
 
     async def give_back(self, canary: Canary, *borrowed: Loan) -> Canary:
-        """Also finishes a hand-over that was interrupted."""
+        """Restores these borrowed fields. It also finishes a hand-over that was interrupted."""
         ...
 
     async def abort(self, canary: CanaryRef) -> Canary:
@@ -147,13 +148,13 @@ class FallbackClient(Protocol):
         ...
 
     async def scale_down(self, canary: CanaryRef, workload: Workload) -> None:
-        """Raises Conflict if the workload has changed since it was observed."""
+        """Scales the workload to 0. Raises Conflict if it has changed since it was observed."""
         ...
 
 
 class FreezeClient(Protocol):
     async def read(self, namespace: str) -> Freeze:
-        """Raises NotFound if the namespace has no freeze."""
+        """Reads the ``Freeze`` of a namespace. Raises NotFound if the namespace has none."""
         ...
 
     async def record(self, freeze: Freeze, passages: Mapping[str, Passage], shares: Mapping[str, Share]) -> Freeze:
@@ -177,11 +178,11 @@ class RevisionClient(Protocol):
         ...
 
     async def remove_owner(self, record: CanaryRevision) -> None:
-        """The record then outlasts the canary's object."""
+        """Removes the owner reference of a record, so that the record outlasts the canary's object."""
         ...
 
     async def delete(self, record: CanaryRevision) -> None:
-        """Raises Conflict if the object has changed since it was read."""
+        """Deletes a record. Raises Conflict if the object has changed since it was read."""
         ...
 
 
@@ -192,11 +193,11 @@ class WorkloadClient(Protocol):
     """
 
     async def scale(self, canary: CanaryRef, workload: Workload, replicas: int) -> None:
-        """Raises Conflict if the workload has changed since it was observed."""
+        """Sets the replicas of the workload. Raises Conflict if it has changed since it was observed."""
         ...
 
     async def empty_replica_set(self, canary: CanaryRef, pods: Workload) -> None:
-        """Scales it to 0. Raises Conflict if it has changed since it was observed."""
+        """Scales the ReplicaSet ``pods`` to 0. Raises Conflict if it has changed since it was observed."""
         ...
 
     async def list_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
@@ -204,11 +205,11 @@ class WorkloadClient(Protocol):
         ...
 
     async def pause_autoscaler(self, canary: CanaryRef, autoscaler: PausedAutoscaler) -> None:
-        """Idempotent. A missing autoscaler is not an error."""
+        """Keeps an autoscaler from scaling the workload up. Idempotent. A missing autoscaler is not an error."""
         ...
 
     async def restore_autoscaler(self, canary: CanaryRef, autoscaler: PausedAutoscaler) -> None:
-        """Idempotent. A missing autoscaler is not an error."""
+        """Ends the pause of an autoscaler. Idempotent. A missing autoscaler is not an error."""
         ...
 
     async def list_paused_autoscalers(self, workload: Workload) -> tuple[PausedAutoscaler, ...]:
@@ -232,7 +233,7 @@ class RollbackClient(Protocol):
         ...
 
     async def update_status(self, namespace: str, name: str, patch: StatusPatch, *, resource_version: str) -> Rollback:
-        """Raises Conflict if the object no longer has this resource version."""
+        """Writes the patch into the status. Raises Conflict if the object no longer has this resource version."""
         ...
 
     async def read(self, namespace: str, name: str) -> Rollback | None:
@@ -240,7 +241,7 @@ class RollbackClient(Protocol):
         ...
 
     async def delete(self, record: Rollback) -> None:
-        """Raises Conflict if the object has changed since it was read."""
+        """Deletes a record. Raises Conflict if the object has changed since it was read."""
         ...
 
 

@@ -13,12 +13,13 @@ from daemon.model.measurements import Harm
 OUTAGE_REQUESTS = 50
 """An outage harms at least so many more requests than usual."""
 OUTAGE_SECONDS = 90.0
-"""Then an outage gets a rollback or a page. The rest of the two minutes is for the first evidence and the writes."""
+"""An outage that lasts this long gets a rollback or a page. The rest of the two minutes is for the first evidence and
+the writes."""
 LOST_SIGHT_PAGE_TIME = datetime.timedelta(minutes=5)
 _LASTING_BLIND_SECONDS = 15.0
-"""Longer than one read that times out, with the pause after it."""
+"""People hear of lost sight after this time. It is longer than one read that times out, with the pause after it."""
 _DRAIN_SECONDS = 10.0
-"""So long after a rollback, the counters can still show requests from before it."""
+"""For this long after a rollback, the counters can still show requests from before it."""
 _LONG_AGO = datetime.datetime.fromtimestamp(0, datetime.UTC)
 
 
@@ -32,11 +33,11 @@ class StatusCount:
     """The answers with one status other than a plain success."""
 
     status: str = ""
-    """For example 503."""
+    """The status, for example 503."""
     harm: Harm | None = None
-    """What it means for a user."""
+    """What the status means for a user."""
     requests: float = 0.0
-    """How many there were."""
+    """The number of answers with this status."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -44,9 +45,9 @@ class Bucket:
     """One step of a histogram."""
 
     limit: float | None = None
-    """In seconds. The last step has none."""
+    """The upper limit in seconds. The last step has none."""
     requests: float = 0.0
-    """The requests that took no longer."""
+    """The requests that took no longer than the limit."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -54,23 +55,23 @@ class Served:
     """The requests to a service, or to one of its endpoints."""
 
     endpoint: str = ""
-    """Empty for all requests."""
+    """The endpoint. Empty for all requests."""
     requests: float = 0.0
-    """How many there were. Older ones count less."""
+    """The number of requests. Older ones count less."""
     failed: float = 0.0
-    """Those with a server error."""
+    """The requests with a server error."""
     rejected: float = 0.0
-    """Those with a client error."""
+    """The requests with a client error."""
     other_rejected: float = 0.0
     """The client errors other than 401 and 404."""
     abandoned: float = 0.0
-    """Those that the client gave up."""
+    """The requests that the client gave up."""
     seconds: float = 0.0
-    """How long they took together."""
+    """How long the requests took together."""
     statuses: tuple[StatusCount, ...] = ()
-    """Their statuses."""
+    """The statuses of the answers."""
     histogram: tuple[Bucket, ...] = ()
-    """Their durations."""
+    """The durations of the requests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -78,13 +79,13 @@ class StoredBaseline:
     """What one source has counted for the whole service before the release."""
 
     source: Source = Source.PODS
-    """Who has counted."""
+    """The source that has counted."""
     rate: float = 0.0
     """Requests per second."""
     recent: tuple[Served, ...] = ()
-    """The last minutes: all requests, and then the endpoints."""
+    """The requests of the last minutes: all of them, and then by endpoint."""
     lifetime: tuple[Served, ...] = ()
-    """The same since the start of the pods, for endpoints that had few requests in the last minutes."""
+    """The requests since the start of the pods, for endpoints that had few in the last minutes."""
     is_broken: bool = False
     """The service had become far worse, so the release is a fix."""
 
@@ -95,15 +96,17 @@ class OutagePhase(enum.StrEnum):
     ONLY_STABLE = "only-stable"
     """The canary answers well, so it is the way out."""
     TOLERATED = "tolerated"
-    """It holds nothing: the release is a fix, few requests are harmed, or it has begun under an earlier revision."""
+    """The outage holds nothing: the release is a fix, few requests are harmed, or the outage has begun under an earlier
+    revision."""
     CUT = "cut"
     """The canary has a strike, which shows whether it is the cause."""
     SHARED = "shared"
-    """The same as ``cut``. Only records before schema version 8 have it."""
+    """Another name for ``cut``. Only records before schema version 8 have it."""
     ROLLED_BACK = "rolled-back"
     RECOVERED = "recovered"
-    """After the rollback, as is the next one."""
+    """The service has recovered after the rollback."""
     UNRECOVERED = "unrecovered"
+    """The service has not recovered after the rollback."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -111,9 +114,9 @@ class Symptom:
     """Which requests show the outage."""
 
     source: Source = Source.PODS
-    """Who counts them."""
+    """The source that counts the requests."""
     endpoint: str = ""
-    """Empty for all requests."""
+    """The harmed endpoint. Empty for all requests."""
     slower_than: float = 0.0
     """The seconds from which a request counts as harmed. With 0, failures count."""
     usual_share: float = 0.0
@@ -131,11 +134,11 @@ class Load:
     """Whether the good answers have jumped as an outage began."""
 
     source: Source = Source.PODS
-    """Who counts them."""
+    """The source that counts the answers."""
     peak_rate: float = 0.0
-    """More good answers per second are a peak. 0 if the earlier rate is unknown."""
+    """The rate of good answers per second above which traffic is a peak. 0 if the earlier rate is unknown."""
     surplus: float = 0.0
-    """The good answers during the outage beyond that rate. Negative if it has had fewer."""
+    """The good answers during the outage beyond the peak rate. Negative if there were fewer."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -143,15 +146,15 @@ class Outage:
     """The service is clearly worse than before the release."""
 
     phase: OutagePhase = OutagePhase.HELD
-    """What Pullback does about it, or has found."""
+    """What Pullback does about the outage, or has found."""
     evidence: str = ""
     """What was seen."""
     symptom: Symptom = Symptom()
-    """Which requests show it."""
+    """Which requests show the outage."""
     since: datetime.datetime = _LONG_AGO
     """When the harm began."""
     harmed_at: datetime.datetime = _LONG_AGO
-    """When it was last seen."""
+    """When the harm was last seen."""
     changed_at: datetime.datetime = _LONG_AGO
     """When this phase began."""
     weight: float = 0.0
@@ -163,24 +166,26 @@ class Outage:
     canary_odds: float = 0.0
     """The log odds that the canary is harmed too."""
     excess: float = 0.0
-    """How many more requests than usual it has harmed."""
+    """How many more requests than usual the outage has harmed."""
     has_waves: bool = False
-    """It has seemed to end, and has returned at once."""
+    """The outage has seemed to end, and has returned at once."""
     has_pods: bool = False
     """After the rollback: pods of the canary still run."""
     load: Load = Load()
-    """In a peak, the service needs the pods of the canary."""
+    """Whether the outage is a peak, in which the service needs the pods of the canary."""
     has_lost_pods: bool = False
-    """After the rollback: they have been removed once. A deployment tool can have started them again."""
+    """After the rollback: the pods of the canary have been removed once. A deployment tool can have started them
+    again."""
 
     @property
     def is_real(self) -> bool:
-        """Weaker evidence can hold a release, but time alone does not turn it into a rollback."""
+        """Whether the outage has harmed enough requests for a rollback. Weaker evidence can hold a release, but time
+        alone does not turn it into a rollback."""
         return self.excess >= OUTAGE_REQUESTS
 
     @property
     def seconds(self) -> float:
-        """For how long it has harmed users."""
+        """For how long the outage has harmed users."""
         return (self.harmed_at - self.since).total_seconds()
 
     @property
@@ -189,18 +194,18 @@ class Outage:
 
     @property
     def is_overdue(self) -> bool:
-        """Whether it must have got a rollback or a page (invariant 22)."""
+        """Whether the outage must have got a rollback or a page (invariant 22)."""
         return self.is_real and self.seconds >= OUTAGE_SECONDS
 
     @property
     def outlasts_rollback(self) -> bool:
-        """Whether it has harmed users after the canary had lost its requests."""
+        """Whether the outage has harmed users after the canary had lost its requests."""
         is_later = (self.harmed_at - self.changed_at).total_seconds() >= _DRAIN_SECONDS
         return self.phase is OutagePhase.UNRECOVERED or (self.phase is OutagePhase.ROLLED_BACK and is_later)
 
     @property
     def needs_person(self) -> bool:
-        """Whether it is overdue, and Pullback has neither ended the release nor found the canary well."""
+        """Whether the outage is overdue, and Pullback has neither ended the release nor found the canary well."""
         return self.is_overdue and self.phase in {OutagePhase.HELD, OutagePhase.TOLERATED}
 
 
@@ -209,13 +214,13 @@ class NeighborOutage:
     """Another service of the namespace began to fail right after the weight of the canary had risen."""
 
     name: str = ""
-    """That of its canary object."""
+    """The name of the other service's canary object."""
     outage: Outage = Outage()
-    """What is known of it."""
+    """What is known of the other service's outage."""
     releases: tuple[str, ...] = ()
-    """Set once it needs a person: the names of all canaries that it holds."""
+    """The names of all canaries that the outage holds. Set once it needs a person."""
     is_over: bool = False
-    """It no longer holds the release."""
+    """The outage no longer holds the release."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -227,9 +232,9 @@ class Recovery:
     weight: float = 0.0
     """The weight at which the harm began, in percent."""
     follows_weight: bool = False
-    """Only records before schema version 9 have it."""
+    """The harm began shortly after the weight had risen. Only records before schema version 9 have this field."""
     is_prompt: bool = False
-    """It ended within the usual time of a strike."""
+    """The outage ended within the usual time of a strike."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -239,11 +244,11 @@ class Sums:
     canary: int = 0
     """The requests of the canary."""
     canary_failed: int = 0
-    """Its failures."""
+    """The failed requests of the canary."""
     stable: int = 0
     """The requests of stable."""
     stable_failed: int = 0
-    """Its failures."""
+    """The failed requests of stable."""
     canary_clear: int = 0
     """The requests of the canary whose outcome some source can tell."""
 
@@ -253,11 +258,11 @@ class SourceSight:
     """What a source that has measured the service shows of the canary."""
 
     source: Source = Source.PODS
-    """Who counts."""
+    """The source that counts."""
     problem: str = ""
-    """Why its reads fail."""
+    """Why the reads of the source fail."""
     compares: bool = False
-    """It shows the results of each version."""
+    """The source shows the results of each version."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -265,15 +270,15 @@ class CanarySight:
     """Whether Pullback can still read the canary."""
 
     sources: tuple[SourceSight, ...] = ()
-    """Empty if the service was never measured."""
+    """What each source shows of the canary. Empty if the service was never measured."""
     expected_requests: float | None = None
     """While the canary's pods answer without counters: the requests that they should have had."""
     lost_since: datetime.datetime | None = None
-    """Set while lost sight holds the release."""
+    """Since when lost sight holds the release. Set only during that hold."""
     owed_seconds: float = 0.0
-    """How long the reads must work until that hold ends."""
+    """How long the reads must work until the hold for lost sight ends."""
     is_overdue: bool = False
-    """That hold has lasted five minutes, and pages."""
+    """The hold for lost sight has lasted five minutes, and pages."""
 
     @property
     def problem(self) -> str:
@@ -311,19 +316,19 @@ class ReleaseMemory:
     has_answered: bool = False
     """The canary has answered a request of a user."""
     sums: Sums = Sums()
-    """They decide whether the promotion waits for more requests."""
+    """The requests of both versions. They decide whether the promotion waits for more requests."""
     untested: tuple[str, ...] = ()
     """Endpoints that have harmed users, and have given no good answer since the strike."""
     has_hung: bool = False
     """Requests hung at the last strike."""
     baselines: tuple[StoredBaseline, ...] = ()
-    """The service before the release. They are removed when the bake ends."""
+    """What the service answered before the release. The baselines are removed when the bake ends."""
     outage: Outage | None = None
-    """Set while the service is clearly worse than its baseline."""
+    """The present outage. Set while the service is clearly worse than its baseline."""
     recoveries: tuple[Recovery, ...] = ()
     """Earlier outages that ended at 0%, oldest first."""
     bake_ends_at: datetime.datetime | None = None
-    """Set while the service is compared with its baseline, after a promotion or a rollback."""
+    """The end of the bake. Set while the service is compared with its baseline, after a promotion or a rollback."""
     pods_since: datetime.datetime | None = None
     """When the first pod of the canary started."""
     neighbor: NeighborOutage | None = None

@@ -23,7 +23,7 @@ class Resource:
     labels: str = ""
     """A label selector for every list and watch."""
     is_optional: bool = False
-    """Pullback also works without the permission to read it."""
+    """Pullback also works without the permission to read this resource."""
 
     @property
     def api_version(self) -> str:
@@ -118,7 +118,8 @@ class ObjectKind:
     kind: str = "Canary"
 
     def is_of(self, resource: Resource) -> bool:
-        """Compares the API group and the kind. Other projects also have a ``Canary`` or a ``Rollout``."""
+        """Whether the resource has this API group and kind. The kind is not enough, because other projects also have a
+        ``Canary`` or a ``Rollout``."""
         return (self.api_version.rpartition("/")[0], self.kind) == (resource.group, resource.kind)
 
 

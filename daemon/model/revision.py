@@ -22,11 +22,12 @@ from daemon.model.version import RESTARTED_AT, ConfigSources, Version, find_sour
 from daemon.util.parsing.lenient import mapping
 
 _OF_PERSON = re.compile(r"(paused|resumed|advance|approval|rollback)\b|.* clicked ")
-"""The keys of entries. Pullback records its own actions under the same kind."""
+"""Matches the keys of the timeline entries about the actions of people. Pullback records its own actions under the same
+kind."""
 
 
 class RevisionPhase(enum.StrEnum):
-    """``status.phase``."""
+    """How far the release of a revision has come: ``status.phase`` of a ``CanaryRevision``."""
 
     PENDING = "Pending"
     """The workload has the revision, but the controller has not started its analysis."""
@@ -40,11 +41,12 @@ class RevisionPhase(enum.StrEnum):
     CANCELLED = "Cancelled"
     """The canary was removed or withdrawn, and the stable version has not changed."""
     CONFIGURATION = "Configuration"
-    """Not a revision: see ``model.configuration``."""
+    """The record describes no revision, and holds the log of versions. See ``model.configuration``."""
 
 
 CONFIGURATION_PREFIX = "configuration-"
-"""With a number, it is the ``template_hash`` of such a record, which identifies it before it has a status."""
+"""With a number, this prefix is the ``template_hash`` of a record in the phase ``Configuration``. It identifies such a
+record before that has a status."""
 
 
 ENDED_PHASES = frozenset(
@@ -111,9 +113,10 @@ class WeightRecord:
 
 
 DETECTION_GATE = "detection"
-"""In place of a gate, in the record of the comparison of requests."""
+"""Stands in place of a gate in the ``CheckRecord`` of the comparison of requests."""
 AFTER_ROLLBACK_GATE = "after-rollback"
-"""The same for the comparison of the whole service with its past, in the bake of a rollback."""
+"""Stands in place of a gate in the ``CheckRecord`` that compares the whole service with its past, in the bake of a
+rollback."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -135,7 +138,7 @@ class CheckRecord:
 
     @property
     def verdict(self) -> CanaryVerdict:
-        """Only for the result of the detection."""
+        """The stored verdict, or else an unknown one. Only the result of the detection has a verdict."""
         return self.stored_verdict or CanaryVerdict(VerdictState.UNKNOWN)
 
 
@@ -194,9 +197,9 @@ class MissedAlert:
     at: datetime.datetime
     is_resolved: bool = False
     is_urgent: bool = dataclasses.field(default=True, compare=False)
-    """Whether it counts for the metric that pages. Not stored."""
+    """Whether the alert counts for the metric that pages. Not stored."""
     is_suppressed: bool = False
-    """It has been silenced or inhibited since Pullback first received it."""
+    """The alert has been silenced or inhibited since Pullback first received it."""
 
     @property
     def key(self) -> tuple[str, datetime.datetime]:
@@ -208,8 +211,9 @@ class Milestones:
     """What decisions need to know about the past of a revision. The timeline is for people, and drops old entries."""
 
     promoted_at: datetime.datetime | None = None
+    """When a promotion was last observed. A new analysis keeps it and ``failed_at``, and resets the other fields."""
     failed_at: datetime.datetime | None = None
-    """When a promotion and a failure were last observed. A new analysis keeps both, and resets the other fields."""
+    """When a failure was last observed. A new analysis keeps it and ``promoted_at``, and resets the other fields."""
     closed_at: datetime.datetime | None = None
     """When an analysis without a weight has lost its requests, or a reverted version its last pod."""
     is_undo: bool = False
@@ -217,7 +221,7 @@ class Milestones:
     has_failed_checks: bool = False
     """The controller's own checks have reached their threshold. Flagger resets its count when it fails a revision."""
     bake_ends_at: datetime.datetime | None = None
-    """Of its last promotion. A later release can begin before that time."""
+    """When the bake of the revision's last promotion ends. A later release can begin before that time."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -240,12 +244,12 @@ class CanaryRevision:
     revision: str = ""
     phase: RevisionPhase = RevisionPhase.PENDING
     attempt: int = 0
-    """The number of its analyses. The same template can return."""
+    """How many analyses the revision has had. The same template can return."""
     started_at: datetime.datetime | None = None
     """Start of the current or last analysis."""
     promoted_at: datetime.datetime | None = None
     config_hash: str = ""
-    """A hash of its ConfigMaps and Secrets. A change starts another analysis."""
+    """A hash of the revision's ConfigMaps and Secrets. A change starts another analysis."""
     workload_revision: str = ""
     """``deployment.kubernetes.io/revision``, as ``kubectl rollout undo --to-revision`` takes it."""
     stable_template: str = ""
@@ -274,31 +278,34 @@ class CanaryRevision:
     opt_in_version: str = ""
     """The highest resource version of the routes when ``opt_in_rules`` or ``kept_rules`` were read."""
     kept_rules: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
-    """By ``name_rule``, those that their owner has kept at 0%. Once all rules are at 0%, nothing else shows that."""
+    """The rules that their owner has kept at 0%, by ``name_rule``. Once all rules are at 0%, nothing else shows
+    that."""
     closed_rules: tuple[OriginalValue, ...] = ()
     """The opt-in rules that lead to the stable version until the checks before the first weight pass."""
     config_digests: str = ""
+    """``Canary.config_digests`` at the start of this analysis."""
     stable_config_digests: str = ""
-    """These two fields of the canary, at the start of this analysis."""
+    """``Canary.stable_config_digests`` at the start of this analysis."""
     first_config_hash: str = ""
     """The ``config_hash`` under analysis when the record was created. Its first status can be much later."""
     milestones: Milestones = Milestones()
     comparison: str = dataclasses.field(default="", repr=False)
-    """See ``model.comparison``."""
+    """What both versions have answered in this analysis, as JSON text. See ``model.comparison``."""
     pod_start: PodStart | None = None
-    """Why its pods are not ready, or were not when this analysis ended."""
+    """Why the pods of the revision are not ready, or were not when this analysis ended."""
     stable_content: str = dataclasses.field(default="", kw_only=True)
     """``Workload.content_hash`` of the stable Deployment at the start of this analysis."""
     configuration: ConfigHistory | None = dataclasses.field(default=None, hash=False, kw_only=True)
-    """Only in the phase ``Configuration``."""
+    """The log of the service's versions. Only a record in the phase ``Configuration`` has it."""
     version_suffix: str = dataclasses.field(default="", kw_only=True)
-    """See ``RecordedVersion.suffix``."""
+    """The suffix that tells the version apart from an earlier one with the same images. See
+    ``RecordedVersion.suffix``."""
     stored_name: str = dataclasses.field(default="", kw_only=True)
-    """See ``Rollback.stored_name``."""
+    """The name in ``spec.canaryRef``, if the cache has replaced it in ``canary`` with that of the service."""
     has_owner: bool = dataclasses.field(default=False, kw_only=True)
-    """Kubernetes deletes it together with the canary's object."""
+    """Kubernetes deletes the record together with the canary's object."""
     is_summary: bool = dataclasses.field(default=False, kw_only=True)
-    """It lacks the course of its release. See ``cluster.policy.summaries``."""
+    """This copy of the record lacks the course of its release. See ``cluster.policy.summaries``."""
 
     @property
     def stored_ref(self) -> CanaryRef:
@@ -313,12 +320,12 @@ class CanaryRevision:
 
     @property
     def identity(self) -> Version:
-        """Only its images. The log has the rest."""
+        """The version as far as the record shows it: only its images. The log has the rest."""
         return Version(self.images, "")
 
     @property
     def began_at(self) -> datetime.datetime:
-        """The start of its analysis. Before that, the creation of the record."""
+        """The start of the revision's analysis. Before that, the creation of the record."""
         return self.started_at or self.created_at
 
     @property
@@ -337,7 +344,8 @@ class CanaryRevision:
 
     @property
     def checks_after_rollback(self) -> tuple[CheckRecord, ...]:
-        """At most one. It is about the service, so it outlasts a new attempt."""
+        """The result of the bake after a rollback, of which there is at most one. It is about the service, so it
+        outlasts a new attempt."""
         return tuple(check for check in self.checks if check.gate == AFTER_ROLLBACK_GATE)
 
     @property
@@ -361,7 +369,8 @@ class CanaryRevision:
         return stable.template_hash != self.stable_template and (equals_canary or not has_kept_content)
 
     def is_taken_over_by(self, stable: Workload, canary: Workload | None = None) -> bool:
-        """Whether a deployment has given its version to the stable Deployment of a canary without a controller."""
+        """Whether a deployment has given the version of this record to the stable Deployment of a canary without a
+        controller."""
         return stable.has_images_of(self) and self.has_stable_changed(stable, canary)
 
     def gate(self, hook: str) -> GateRecord | None:
@@ -380,7 +389,7 @@ class NewRevision:
     name: str
     canary: CanaryRef
     canary_uid: str
-    """See ``Canary.owner_uid``."""
+    """The UID of the object that owns the record. See ``Canary.owner_uid``."""
     template_hash: str
     images: tuple[str, ...]
     canary_kind: ObjectKind = FLAGGER_CANARY
@@ -411,7 +420,7 @@ def order_of_start(record: CanaryRevision) -> tuple[datetime.datetime, datetime.
 
 
 def list_recent(records: Iterable[CanaryRevision]) -> list[CanaryRevision]:
-    """Those about which something can still happen. The others are summaries."""
+    """The records about which something can still happen. The others are summaries."""
     return [record for record in records if not record.is_summary]
 
 
@@ -426,19 +435,19 @@ class PodTemplate:
     number: int
     """The workload controller's revision number, as ``--to-revision`` takes it."""
     template_hash: str
-    """The same hash as ``Workload.template_hash``."""
+    """The hash of the template, computed like ``Workload.template_hash``."""
     images: tuple[str, ...]
     document: Mapping[str, Any] = dataclasses.field(repr=False)
     """The pod template itself, without the labels that the workload controller adds."""
     revision: str = ""
     """The rollout controller's name for this template, if the ReplicaSet states it."""
     content_hash: str = ""
-    """The same hash as ``Workload.content_hash``."""
+    """The hash of the pod's spec and annotations, computed like ``Workload.content_hash``."""
     created_at: datetime.datetime | None = None
     earlier_numbers: tuple[int, ...] = ()
-    """A template gets a new number each time that the workload returns to it."""
+    """The numbers that the template had before. It gets a new one each time that the workload returns to it."""
     recorded: RecordedVersion | None = dataclasses.field(default=None, compare=False, kw_only=True)
-    """The configuration that it has run with, if that is known. One template can have run with several."""
+    """The configuration that the template has run with, if that is known. One template can have run with several."""
     has_pods: bool = dataclasses.field(default=False, compare=False, kw_only=True)
 
     @property
@@ -455,7 +464,7 @@ class PodTemplate:
         return find_sources(mapping(self.document.get("spec")))
 
     def restart(self, at: datetime.datetime) -> PodTemplate:
-        """The same version with new pods, as after ``kubectl rollout restart``."""
+        """Returns a template of the same version that starts new pods, as ``kubectl rollout restart`` does."""
         metadata = mapping(self.document.get("metadata"))
         annotations = {**mapping(metadata.get("annotations")), RESTARTED_AT: at.isoformat()}
         document = {**self.document, "metadata": {**metadata, "annotations": annotations}}
@@ -471,7 +480,7 @@ class PodTemplate:
 
     @property
     def version(self) -> tuple[str, ...]:
-        """Equal for templates that differ only in their role, their labels and their annotations."""
+        """A value that is equal for templates that differ only in their role, their labels and their annotations."""
         return *self.images, read_spec_hash(self.content_hash)
 
 

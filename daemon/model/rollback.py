@@ -16,7 +16,7 @@ from daemon.model.route import OriginalValue, WeightChange
 
 
 class RollbackPhase(enum.StrEnum):
-    """``status.phase``."""
+    """How far a rollback has come: ``status.phase`` of a ``Rollback``."""
 
     PENDING = "Pending"
     ZEROED = "Zeroed"
@@ -66,7 +66,7 @@ class AlertRecord:
     generator_url: str = ""
     external_url: str = ""
     matched_by: str = ""
-    """How Pullback has found the canary."""
+    """How Pullback has found the canary of the alert."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -164,7 +164,8 @@ class Rollback:
     service: str = dataclasses.field(default="", kw_only=True)
     """The stable Service of a canary without a controller. 0.12.0 lacks it, and has rolled back a whole route."""
     failure: ControllerFailure | None = None
-    """Only with the trigger ``Controller``. Its quote is part of ``reason``."""
+    """Why the controller has stopped the release. Set only with the trigger ``Controller``. Its quote is part of
+    ``reason``."""
     judged: JudgedVersion | None = dataclasses.field(default=None, hash=False, kw_only=True)
     """The version that was rolled back. A record before schema version 11 gets it when a person overrules it."""
     stored_name: str = dataclasses.field(default="", kw_only=True)
@@ -177,22 +178,22 @@ class Rollback:
 
     @property
     def is_manual(self) -> bool:
-        """A person has requested it, from Pullback or from the controller."""
+        """Whether a person has requested the rollback, from Pullback or from the controller."""
         return self.trigger is Trigger.MANUAL or (self.failure is not None and self.failure.kind is FailureKind.ABORT)
 
     @property
     def is_rehearsal(self) -> bool:
-        """A dry run or a drill says nothing about the version."""
+        """Whether the rollback is a dry run or a drill. Neither says anything about the version."""
         return self.dry_run or self.is_drill
 
     @property
     def tells_of_older_trouble(self) -> bool:
-        """A page about a fix that has not helped."""
+        """Whether the record is a page about a fix that has not helped."""
         return OLDER_TROUBLE in self.reason
 
     @property
     def is_in_force(self) -> bool:
-        """It is real, and no person has released its revision."""
+        """Whether the rollback is no rehearsal, and no person has released its revision."""
         return not (self.is_rehearsal or self.released_by)
 
     @property
@@ -238,11 +239,13 @@ class Rollback:
         return self.timeline.started_at or self.timeline.received_at or self.created_at
 
     def is_open_for(self, *, dry_run: bool) -> bool:
-        """Whether such a rollback may write into this record. A dry run and a real rollback never share one."""
+        """Whether a rollback with this value of ``dry_run`` may write into this record. A dry run and a real rollback
+        never share one."""
         return not self.is_finished and self.dry_run is dry_run
 
     def has_same_progress(self, other: Rollback) -> bool:
-        """Whether both have the same progress towards zero. Leader tasks write their fields independently of it."""
+        """Whether both records have the same progress towards zero. Leader tasks write their fields independently of
+        that progress."""
         blank: dict[str, Any] = {
             "resource_version": "",
             "evidence": None,
@@ -326,7 +329,7 @@ class RollbackFilter:
     phase: RollbackPhase | None = None
     trigger: Trigger | None = None
     since: datetime.datetime | None = None
-    """Received at this time or later."""
+    """Selects the rollbacks that were received at this time or later."""
     limit: int | None = None
 
     def select(self, records: Iterable[Rollback], find_ref: Callable[[CanaryRef], CanaryRef]) -> list[Rollback]:

@@ -11,16 +11,16 @@ class CleanupPolicy(enum.StrEnum):
     """What happens to the canary's pods after a rollback."""
 
     SCALE_TO_ZERO = "scale-to-zero"
-    """The controller scales them down. Without a controller Pullback does so when zero is proved."""
+    """The controller scales the pods down. Without a controller Pullback does so when zero is proved."""
     KEEP = "keep"
-    """They keep running without traffic, so that people can examine them."""
+    """The pods keep running without traffic, so that people can examine them."""
 
 
 class CleanupState(enum.StrEnum):
-    """``status.cleanup.state``."""
+    """How far the cleanup of the canary's pods has come: ``status.cleanup.state``."""
 
     WAITING = "Waiting"
-    """Waits until the controller has accepted the failure, or until zero is proved."""
+    """The cleanup waits until the controller has accepted the failure, or until zero is proved."""
     DEADLINE_SHORTENED = "DeadlineShortened"
     """Pullback has shortened the progress deadline, so that the controller accepts the failure now."""
     DONE = "Done"
@@ -69,7 +69,7 @@ class PausedAutoscaler:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Cleanup:
-    """``status.cleanup``.
+    """The cleanup of the canary's pods after a rollback: ``status.cleanup``.
 
     ``template_hash`` identifies the pod template that was rolled back; Pullback scales down no other. ``scaled_down``
     is the number of times that Pullback scaled the workload to 0, and ``scaled_from`` its replicas before that.
@@ -99,20 +99,21 @@ class FollowUpKind(enum.StrEnum):
 
     HELM = "Helm"
     APPLICATION = "Application"
-    """Argo CD."""
+    """An ``Application`` of Argo CD."""
     KUSTOMIZATION = "Kustomization"
+    """A ``Kustomization`` of Flux."""
     HELM_RELEASE = "HelmRelease"
-    """Flux, like ``Kustomization``."""
+    """A ``HelmRelease`` of Flux."""
     FLAGGER_HOOKS = "FlaggerHooks"
     """Only in stored records: a webhook with invalid credentials has named the canary."""
 
 
 GITOPS = frozenset({FollowUpKind.APPLICATION, FollowUpKind.KUSTOMIZATION, FollowUpKind.HELM_RELEASE})
-"""GitOps objects. Such a follow-up exists only if the controller has raised the canary's weight."""
+"""The kinds of GitOps objects. Such a follow-up exists only if the GitOps controller has raised the canary's weight."""
 
 
 class FollowUpState(enum.StrEnum):
-    """``status.followUps[].state``."""
+    """How far a follow-up has come: ``status.followUps[].state``."""
 
     PENDING = "Pending"
     """In progress. ``detail`` says what it waits for, or why the last attempt failed."""
@@ -120,9 +121,9 @@ class FollowUpState(enum.StrEnum):
     FAILED = "Failed"
     """Failed permanently. ``detail`` says why, and what a person must do. Traffic is not affected."""
     NOT_NEEDED = "NotNeeded"
-    """It was in sync already, or the rollback ended first."""
+    """The Helm release or GitOps object was in sync already, or the rollback ended first."""
     SUSPENDED = "Suspended"
-    """Suspended while the rollback is active. ``saved_values`` are restored afterwards."""
+    """The GitOps object is suspended while the rollback is active. ``saved_values`` are restored afterwards."""
     MANUAL_ACTION = "ManualAction"
     """Pullback changes nothing. ``detail`` names the controller that raises the weight, and the required change."""
 
@@ -184,7 +185,7 @@ def shorten_name(name: str, suffix: str) -> str:
 
 
 class DrillOutcome(enum.StrEnum):
-    """``status.drill.outcome``."""
+    """Whether a drill has passed: ``status.drill.outcome``."""
 
     PASSED = "Passed"
     FAILED = "Failed"
@@ -192,7 +193,8 @@ class DrillOutcome(enum.StrEnum):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class DrillResult:
-    """``status.drill``. ``pullback drill`` writes it, because only it knows how long the webhook took."""
+    """The result of a drill: ``status.drill``. ``pullback drill`` writes it, because only that command knows how long
+    the webhook took."""
 
     outcome: DrillOutcome
     at: datetime.datetime

@@ -11,7 +11,7 @@ from daemon.model.resources import FIELD_MANAGER
 from daemon.model.weights import WeightSemantics
 
 Service = tuple[str, str]
-"""(namespace, name)"""
+"""A Kubernetes Service, as (namespace, name)."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
@@ -33,7 +33,7 @@ class Role(enum.Enum):
     CANARY = "canary"
     STABLE = "stable"
     OTHER = "other"
-    """It does not belong to this canary. Pullback does not change its traffic."""
+    """The backend does not belong to this canary. Pullback does not change its traffic."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
@@ -62,7 +62,7 @@ class WeightedBackend:
     """One backend of a rule. ``Rule.weights`` holds the weight that the data plane applies to it."""
 
     backend: Backend | None
-    """``None`` if it is not a Service of this cluster."""
+    """Where the entry leads. ``None`` if that is not a Service of this cluster."""
     stated_weight: object
     """The value of the weight field in the object, also an invalid one. ``None`` if the object states no weight."""
     pointer: str = ""
@@ -70,10 +70,11 @@ class WeightedBackend:
     native: Mapping[str, Any] = frozendict()
     """The fields that identify the backend, in the spelling of the object."""
     writable: bool = True
-    """False if the entry follows from another object, for example from the main Ingress."""
+    """Whether Pullback can write the entry. False if it follows from another object, for example from the main
+    Ingress."""
 
     def leads_to(self, service: Service) -> bool:
-        """With any subset."""
+        """Whether the entry leads to this Service, with any subset."""
         return self.backend is not None and self.backend.key == service
 
 
@@ -93,7 +94,7 @@ class Mirror:
     field: str
     """The field of the rule that holds the mirror or the list with it. A restore finds the place by it."""
     index: int = 0
-    """The position in this list."""
+    """The position of the mirror in the list that ``field`` holds."""
     source: int | None = None
     """The index of the backend whose requests alone are copied. ``None`` if all requests of the rule are copied."""
 
@@ -102,7 +103,7 @@ class ClosedBy(enum.Enum):
     """How a rule stops sending requests to the canary."""
 
     BACKENDS = "backends"
-    """Other weights, or another backend."""
+    """The rule gets other weights, or another backend."""
     KIND = "kind"
     """The route kind changes the rule as a whole, for example removes an annotation."""
 
@@ -114,7 +115,7 @@ class Rule:
     section: str
     """The field of the spec that holds the rule, for example ``http``."""
     index: int
-    """The position in this field."""
+    """The position of the rule in ``section``."""
     path: str
     """The public name of the rule, for example ``http[0]``."""
     pointer: str
@@ -135,7 +136,7 @@ class Rule:
     keeps_sessions: bool = dataclasses.field(default=False, kw_only=True)
     """Sessions stay with a backend whose weight is 0, and the backend must stay in the rule. No patch ends them."""
     is_for_all: bool = dataclasses.field(default=False, kw_only=True)
-    """A client needs no header, cookie, query parameter or identity to reach it. See ``routing.audience``."""
+    """A client needs no header, cookie, query parameter or identity to reach the rule. See ``routing.audience``."""
 
     def __post_init__(self) -> None:
         stated = [backend.stated_weight for backend in self.backends]
@@ -188,7 +189,8 @@ class Route:
     appliers: Mapping[str, Mapping[str, Any]] = dataclasses.field(default=frozendict(), compare=False)
     """The fields of each manager that applies on the server side, as ``managedFields`` has them."""
     before_own_write: Route | None = dataclasses.field(default=None, compare=False, repr=False)
-    """With ``has_own_fields``: the last version without them, if this process has seen one. The cache adds it."""
+    """The last version of the object without fields of the daemon, if this process has seen one. The cache adds it
+    while ``has_own_fields`` is true."""
     uid: str = ""
     created: str = dataclasses.field(default="", kw_only=True)
     """``creationTimestamp``. Its text sorts by time."""
@@ -215,13 +217,14 @@ class Route:
     wildcard_hosts: frozenset[str] = frozenset()
     """Hosts such as ``*.example.com``."""
     delegates: frozenset[RouteRef] = frozenset()
-    """The route objects to which it passes requests for its hosts."""
+    """The route objects to which this one passes requests for its hosts."""
     applied_fields: frozenset[str] = frozenset()
     """JSON Pointers of the traffic fields that still have the value of a server-side apply."""
     splits_by_actions: bool = dataclasses.field(default=False, kw_only=True)
     """An Ingress that has the weights of both versions itself, in the actions of an AWS load balancer."""
     is_alternative: bool = dataclasses.field(default=False, kw_only=True)
-    """It has only the canary's backends, and another object has those of stable. A canary Ingress is one."""
+    """The object has only the canary's backends, and another object has those of stable. A canary Ingress is such an
+    object."""
     _rules_by_service: Mapping[Service, tuple[int, ...]] = dataclasses.field(init=False, repr=False, compare=False)
 
     @property
@@ -277,7 +280,8 @@ class CanaryBackends:
     stable: frozenset[Backend] = frozenset()
     shared: frozenset[Service] = frozenset()
     port_changes: frozenset[PortChange] = frozenset()
-    """For the planner, from all route objects of the canary."""
+    """The ports that differ between the canary's and the stable Services. The planner needs them, and they come from
+    all route objects of the canary."""
 
     @functools.cached_property
     def services(self) -> frozenset[Service]:
@@ -291,7 +295,8 @@ class CanaryBackends:
 
     @property
     def of_both_versions(self) -> CanaryBackends:
-        """For a search of route objects that also finds those that lead only to stable."""
+        """A copy that counts the stable backends as the canary's, so that a search also finds route objects that lead
+        only to stable."""
         return dataclasses.replace(self, canary=self.canary | self.stable)
 
     @property
@@ -384,7 +389,8 @@ class OriginalValue:
 
     @property
     def is_weights(self) -> bool:
-        """Whether it has the weights of a rule that the traffic limit has lowered. See ``routing.owner_weights``."""
+        """Whether the value holds the weights of a rule that the traffic limit has lowered. See
+        ``routing.owner_weights``."""
         return self.field == OWNER_WEIGHTS
 
 
@@ -428,7 +434,7 @@ class RouteStatus:
     zero_refusal: str | None = None
     """Why ``daemon.traffic.ownership`` refuses ``zero``. Empty if it is allowed, ``None`` if it is not checked yet."""
     needs_endpoints: bool = False
-    """See ``Route.needs_endpoints``."""
+    """The data plane can drop a whole rule if one of its Services has no ready pods. See ``Route.needs_endpoints``."""
     session_paths: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
     """Paths whose sessions stay with the canary at 0%. See ``Rule.keeps_sessions``."""
 
@@ -482,7 +488,7 @@ def percent(routes: Iterable[RouteStatus]) -> float:
 
 
 def name_rule(route: RouteRef, path: str) -> str:
-    """``VirtualService shop/cart http[0]``"""
+    """Names a rule together with its route object, such as ``VirtualService shop/cart http[0]``."""
     return f"{route} {path}"
 
 
@@ -492,5 +498,5 @@ def is_last_writer(routes: Iterable[Route | RouteStatus]) -> bool:
 
 
 def list_zero_patches(routes: Iterable[RouteStatus]) -> list[RoutePatch]:
-    """Those that are still missing until no route reaches the canary."""
+    """The patches that are still missing until no route reaches the canary."""
     return [route.zero for route in routes if route.zero is not None]

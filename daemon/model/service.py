@@ -13,7 +13,7 @@ class ServicePort:
     name: str
     target: str
     is_grpc: bool = False
-    """By its ``appProtocol``, its name, or the name of its target."""
+    """The port serves gRPC, according to its ``appProtocol``, its name, or the name of its target."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -23,9 +23,10 @@ class ServiceSpec:
     selector: Mapping[str, str]
     ports: tuple[ServicePort, ...]
     declared_workloads: tuple[str, str] | None = None
-    """See ``annotations.read_declared_workloads``."""
+    """The canary and stable Deployments that the annotations of the Service declare. See
+    ``annotations.read_declared_workloads``."""
     is_redirected: bool = False
-    """Whether the fallback of a rollback has replaced its selector."""
+    """Whether the fallback of a rollback has replaced the selector of the Service."""
     protected_canary: str = ""
     """The annotation ``pullback.dev/protected-canary``."""
     created_at: datetime.datetime | None = None

@@ -5,7 +5,8 @@ import datetime
 from daemon.model.canary import Canary, Workload, read_spec_hash
 
 _DRAIN_TIME = datetime.timedelta(seconds=10)
-"""A Deployment does not count a pod that ends, but proxies send it requests until they have learned that."""
+"""For this long, replaced pods can still get requests. A Deployment does not count a pod that ends, but proxies send it
+requests until they have learned that."""
 
 
 def count_earlier_pods(canary: Canary, stable: Workload | None) -> int:

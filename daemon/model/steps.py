@@ -146,7 +146,7 @@ class RequestWeight:
     weight: float
     by: str
     rules: tuple[tuple[str, float], ...] = ()
-    """See ``AdvanceRequest.rules``."""
+    """The rules that the client has written, each with its percentage. See ``AdvanceRequest.rules``."""
 
 
 Step = (SetRouteToZero | RestoreRoute | AbortRollout | RedirectService | ScaleCanaryToZero | CreateRollback
@@ -184,13 +184,14 @@ class PlanResult:
 
 
 class Fallback(enum.StrEnum):
-    """``rollback.fallback``."""
+    """What Pullback does if it cannot write a route: the setting ``rollback.fallback``."""
 
     NONE = "none"
     REDIRECT = "redirect"
     """Point the canary's Service at the stable pods."""
     REDIRECT_OR_SCALE = "redirect-or-scale"
-    """The same. If that is impossible, scale the canary to 0, even if its requests then fail."""
+    """Point the canary's Service at the stable pods. If that is impossible, scale the canary to 0, even if its requests
+    then fail."""
 
 
 ABORT_ROLLOUT_PATCH: Mapping[str, Any] = {"status": {"abort": True}}

@@ -20,7 +20,7 @@ class Switch(enum.StrEnum):
     """A field of the ``Canary`` that stops Flagger before it calls a webhook or writes a weight."""
 
     SUSPEND = "suspend"
-    """Flagger then reads nothing, so it sees neither a fix nor pods that miss their progress deadline."""
+    """With this switch, Flagger reads nothing, so it sees neither a fix nor pods that miss their progress deadline."""
     READY_THRESHOLD = "canaryReadyThreshold"
     """Above 100%, the pods are never ready enough. Flagger still sees a fix, and keeps its progress deadline."""
 
@@ -31,13 +31,13 @@ class Switch(enum.StrEnum):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Suspension:
-    """It stays until the end of ``release``, which is ``Canary.release``."""
+    """Pullback's own suspension of Flagger. It stays until the end of ``release``, which is ``Canary.release``."""
 
     release: str
     has_passed_start: bool = False
     """The team's webhooks have allowed the first weight of this release, so Pullback may write that weight."""
     switch: Switch | None = None
-    """None while Flagger runs."""
+    """The field that stops Flagger. None while Flagger runs."""
     is_undone: bool = dataclasses.field(default=False, compare=False)
     """Another client has set the switch since. The object shows that, so it is not stored."""
 
@@ -50,7 +50,10 @@ class Suspension:
 
 
 def read(value: str | None, borrowed: Set[Loan]) -> Suspension | None:
-    """A borrowed switch that the annotation does not explain belongs to no release, so the leader gives it back."""
+    """Parses the annotation ``pullback.dev/suspension``, and compares it with the ``borrowed`` fields.
+
+    A borrowed switch that the annotation does not explain belongs to no release, so the leader gives it back.
+    """
     stored = _parse(value) if value else None
     for switch in Switch:
         if switch.loan in borrowed and (stored is None or stored.switch is not switch):

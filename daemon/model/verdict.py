@@ -15,7 +15,7 @@ from daemon.model.probe import AWAITED_PROBES
 from daemon.model.release_memory import ReleaseMemory
 
 STUCK_PODS = "stuck-pods"
-"""The name of a rule."""
+"""The ``rule`` of a verdict about pods that have stopped answering."""
 JUDGED_REQUESTS = 20
 """A canary with fewer requests is never called healthy."""
 HEALTHY_PREFIX = "no finding: "
@@ -60,13 +60,13 @@ class CanaryVerdict:
     is_struck: bool = False
     """A strike takes the traffic of the canary now. Afterwards, it starts again from the first step."""
     awaits_evidence: bool = False
-    """It has failed more often than stable, on too few requests for a decision. Only the promotion waits."""
+    """The canary has failed more often than stable, on too few requests for a decision. Only the promotion waits."""
     strikes: tuple[Strike, ...] = ()
     """The strikes for harm by the canary itself in this analysis, oldest first."""
     different_seconds: float = 0.0
     """How long differences without harm have held the release."""
     suspected_seconds: float = 0.0
-    """How long suspicions of harm have recently held it."""
+    """How long suspicions of harm have recently held the release."""
     memory: ReleaseMemory = _NO_MEMORY
     """What the next leader needs besides these fields."""
     sampled_weight: float | None = None
@@ -91,14 +91,14 @@ class CanaryVerdict:
 
     @property
     def effect(self) -> tuple[object, ...]:
-        """What does not change with the numbers of requests."""
+        """The parts of the verdict that do not change with the numbers of requests."""
         waits = self.awaits_evidence, self.awaits_sample, self.awaits_probes, self.has_stuck_pods
         has_failed_reads = bool(self.memory.sight.problem)
         return self.state, self.is_lasting, self.has_no_ready_pod, self.is_struck, *waits, has_failed_reads
 
     @property
     def milestones(self) -> tuple[object, ...]:
-        """What the next leader must not miss."""
+        """The parts of the verdict that the next leader must not miss."""
         return self.effect, self.strikes, self.memory.milestones, self.sampled_weight
 
     @property
@@ -112,20 +112,22 @@ class CanaryVerdict:
 
 
 def can_hold(canary: Canary) -> bool:
-    """False if the controller neither asks Pullback before it raises the weight, nor can be paused."""
+    """Whether Pullback can hold the weight. False if the controller neither asks Pullback before it raises the weight,
+    nor can be paused."""
     asks = WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types | canary.hold_webhook_types
     return asks or not (canary.has_controller and canary.has_gates)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class VerdictResult(CheckResult):
-    """``detail`` is a sentence for people, and for replicas of an earlier version."""
+    """The result of a check that carries a verdict. ``detail`` is a sentence for people, and for replicas of an earlier
+    version."""
 
     verdict: CanaryVerdict | None = None
 
 
 def write_verdict(verdict: CanaryVerdict, canary: Canary, *, holds: bool) -> CheckResult:
-    """``holds``: a suspicion closes the gates of this canary."""
+    """Turns a verdict into the result of a check. ``holds`` says that a suspicion closes the gates of this canary."""
     detail = (HEALTHY_PREFIX if verdict.state is VerdictState.HEALTHY else "") + verdict.evidence
     if verdict.state is VerdictState.SUSPECT:
         effect = HOLD_PREFIX if can_hold(canary) else _NO_GATE

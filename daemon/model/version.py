@@ -16,9 +16,9 @@ from daemon.util.parsing.lenient import at, mapping, sequence, text
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 
 UNKNOWN = ""
-"""In place of the digest of a ConfigMap that Pullback could not read, or that is too large."""
+"""Stands in place of the digest of a ConfigMap that Pullback could not read, or that is too large."""
 ABSENT = "absent"
-"""In place of the digest of a ConfigMap that does not exist."""
+"""Stands in place of the digest of a ConfigMap that does not exist."""
 
 _CONFIG_MAP_FIELDS = frozenset({"configMap", "configMapRef", "configMapKeyRef"})
 _SECRET_FIELDS = frozenset({"secret", "secretRef", "secretKeyRef"})
@@ -28,7 +28,7 @@ class Version(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
     images: tuple[str, ...]
     spec_hash: str
     config_maps: dict[str, str] = msgspec.field(default_factory=dict)
-    """The digests of their content, by name."""
+    """The digest of the content of each ConfigMap, by its name."""
     secrets: str | None = None
     """Flagger's digest of the Secrets. Empty if the pods use none, and None if it is unknown."""
 
@@ -55,7 +55,7 @@ class Version(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
 
     @property
     def is_known(self) -> bool:
-        """Whether all of its configuration is known, so that no checksum is needed."""
+        """Whether all configuration of the version is known, so that no checksum is needed."""
         return self.secrets is not None and UNKNOWN not in self.config_maps.values()
 
 
@@ -71,7 +71,8 @@ class Checksummed(Protocol):
 
     @property
     def content_hash(self) -> str:
-        """Of the pod's spec and annotations. Where the configuration is unknown, only its checksums show a change."""
+        """A hash of the pod's spec and annotations. Where the configuration is unknown, only the checksums in them show
+        a change."""
         ...
 
 
@@ -90,7 +91,7 @@ class ConfigSources(NamedTuple):
 
     config_maps: tuple[str, ...] = ()
     required_config_maps: tuple[str, ...] = ()
-    """Those without which it cannot start."""
+    """The ConfigMaps without which the pod cannot start."""
     secrets: tuple[str, ...] = ()
 
 

@@ -20,7 +20,8 @@ ANNOTATION = "pullback.dev/webhooks"
 type Webhook = Mapping[str, Any]
 
 _NEEDED = ("rollback", "confirm-traffic-increase", "confirm-promotion")
-"""Rollbacks and holds need these. A manifest that has them decides by itself about the other types."""
+"""The types of the webhooks that rollbacks and holds need. A manifest that has them decides by itself about the other
+types."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -32,10 +33,11 @@ class WebhookCopy:
     restorations: int = 0
     """How often the daemon has put the webhooks back during ``release``."""
     is_reported: bool = False
-    """People have been told that a tool keeps removing them."""
+    """People have been told that a tool keeps removing the webhooks."""
 
     def find_lost(self, present: Sequence[Webhook]) -> list[Webhook]:
-        """``present`` are the webhooks of the ``Canary`` that call Pullback."""
+        """The webhooks of the copy that the ``Canary`` has lost, if a needed one is among them. ``present`` are its
+        webhooks that call Pullback."""
         types = [webhook.get("type") for webhook in present]
         missing = [webhook for webhook in self.webhooks if webhook.get("type") not in types]
         return missing if any(webhook.get("type") in _NEEDED for webhook in missing) else []
@@ -54,12 +56,14 @@ class WebhookCopy:
 
 
 def select_usable(webhooks: Iterable[Webhook], namespace: str) -> tuple[Webhook, ...]:
-    """The user in the URL is the namespace for which Pullback accepts the password."""
+    """The webhooks whose URL has no user of another namespace. The user in the URL is the namespace for which Pullback
+    accepts the password."""
     return tuple(one for one in webhooks if split_url(text(one.get("url"))).username in {None, namespace})
 
 
 def read(value: str | None, namespace: str, name: str) -> WebhookCopy | None:
-    """An unreadable value counts as absent, so the daemon makes a new copy."""
+    """Parses the annotation ``pullback.dev/webhooks``. An unreadable value counts as absent, so the daemon makes a new
+    copy."""
     try:
         fields = json_reader.loads(value or "{}")
         webhooks = select_usable(map(mapping, sequence(fields["webhooks"])), namespace)

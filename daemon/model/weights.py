@@ -9,11 +9,11 @@ class AllZero(enum.Enum):
     """What happens to the requests of a rule whose weights are all 0."""
 
     FAIL = "fail"
-    """They get errors."""
+    """The requests get errors."""
     EQUAL_PARTS = "equal-parts"
-    """Each backend gets the same part of them."""
+    """Each backend gets the same part of the requests."""
     UNDEFINED = "undefined"
-    """The data plane does not define it. Pullback assumes that the canary gets all of them."""
+    """The data plane does not define what happens. Pullback assumes that the canary gets all requests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -39,7 +39,8 @@ class WeightSemantics:
 
 FULL_PERCENT = 100.0
 TOLERANCE_PERCENT = 0.01
-"""Weights are whole numbers, but percentages computed from them are floats."""
+"""Percentages that differ by less than this are the same weight. Weights are whole numbers, but percentages computed
+from them are floats."""
 
 
 def is_same_weight(one: float, other: float) -> bool:
