@@ -40,7 +40,7 @@ _MAX_CLOCK_LEAD = datetime.timedelta(minutes=5)
 
 
 class AlertCorrelator:
-    """The store keeps it up to date."""
+    """Matches alerts to canaries. The store keeps it up to date."""
 
     def __init__(
         self,
@@ -67,7 +67,8 @@ class AlertCorrelator:
         self._hidden: set[CanaryRef] = set()
         """The names of Rollouts in a release that are no canary, because a Flagger ``Canary`` has their name."""
         self._recent: dict[str, Alert] = {}
-        """By fingerprint. A pause stores no labels, and a ``Rollback`` only those of its first alert."""
+        """The alerts that have recently matched a canary, by fingerprint. A pause stores no labels, and a ``Rollback``
+        only those of its first alert."""
 
     @property
     def index(self) -> CanaryIndex:
@@ -110,6 +111,7 @@ class AlertCorrelator:
         match = self._find_match(alert)
         if not alert.firing:
             return match
+
         if (ref := self.find_hidden_release(alert)) is not None:
             detail = f"a Flagger Canary and a Rollout are both named {ref}, and the Rollout has a release"
             return CorrelationResult(None, Reason.AMBIGUOUS, detail, candidates=(ref,), namespace=ref.namespace)
@@ -117,9 +119,11 @@ class AlertCorrelator:
             return self._explain_late_alert(alert, match)
         if match.ref is None:
             return match
+
         self._recent[alert.fingerprint] = alert
         if len(self._recent) > _MAX_RECENT_ALERTS:
             del self._recent[next(iter(self._recent))]
+
         if record := self._find_failed_version(alert, self._cache.canary(match.ref)):
             detail = f"it selects only the pods of Rollback {record.name}, and {match.ref} has another version now"
             return CorrelationResult(None, Reason.NAMES_ANOTHER_VERSION, detail, namespace=match.namespace)
@@ -172,11 +176,13 @@ class AlertCorrelator:
         is_open = match.is_inferred or match.reason in missed_alerts.REASONS or (match.ref is None and not alert.firing)
         if not is_open:
             return match
+
         affected = self._find_affected(alert, match.namespace)
         if affected and match.ref not in affected:
             return self._keep_earlier_match(alert, min(affected), match)
         if match.ref is None:
             return match
+
         missed = self._find_ambiguous(alert, match.ref)
         if missed and not affected and not (match.names_nothing and self._is_last_candidate(match.ref, missed)):
             return dataclasses.replace(
@@ -185,7 +191,8 @@ class AlertCorrelator:
         return self._add_other_rollback(alert, match, match.namespace) if match.names_nothing else match
 
     def _keep_earlier_match(self, alert: Alert, ref: CanaryRef, present: CorrelationResult) -> CorrelationResult:
-        """Other canaries have begun or ended since the alert has matched ``ref``. That settles no doubt about it."""
+        """Keeps the match of an alert with ``ref``, although other canaries have begun or ended since. Such a change
+        settles no doubt about the alert."""
         canary = self._paused.get(ref)
         alone = self._correlate_among(alert, (ref,))
         is_noted = canary is not None and any(one.fingerprint == alert.fingerprint for one in canary.noted_alerts)
@@ -207,7 +214,8 @@ class AlertCorrelator:
         return next((one for one in stored if one.key == alert.key and one.reason == Reason.AMBIGUOUS), None)
 
     def _is_last_candidate(self, ref: CanaryRef, missed: MissedAlert) -> bool:
-        """Whether all others were rolled back. A promoted version still serves, and can keep the alert firing."""
+        """Whether all candidates other than ``ref`` were rolled back. A promoted version still serves, and can keep the
+        alert firing."""
         is_complete = len(missed.candidates) < missed_alerts.MAX_CANDIDATES
         return is_complete and all(self._was_rolled_back(one, missed.at) for one in missed.candidates if one != ref)
 
@@ -219,6 +227,7 @@ class AlertCorrelator:
         """Adds the last rollback of another canary that fits the alert, and had requests in the time that it covers."""
         if match.ref is None or not alert.firing:
             return match
+
         since = formats.add_seconds(self._find_start(alert, match.ref), -drain_time.estimate_delay(alert))
         recent = [
             OtherRollback(record.canary, zeroed_at)
@@ -228,6 +237,7 @@ class AlertCorrelator:
         ]
         if not recent:
             return match
+
         refs = {one.canary for one in recent}
         among = self._correlate_among(alert, {match.ref, *refs})
         # Of a deleted canary, only the namespace is known.
@@ -237,14 +247,16 @@ class AlertCorrelator:
         return dataclasses.replace(match, other_rollback=max(found, key=lambda one: one.zeroed_at, default=None))
 
     def _find_start(self, alert: Alert, ref: CanaryRef) -> datetime.datetime:
-        """The clock of its sender can be some minutes ahead, but the alert has begun before it first arrived."""
+        """The start of an alert. The clock of its sender can be some minutes ahead, but the alert has begun before it
+        first arrived."""
         if missed := self._find_ambiguous(alert, ref):
             return min(alert.starts_at, missed.at)
         now = self._clock.now()
         return now if now < alert.starts_at < now + _MAX_CLOCK_LEAD else alert.starts_at
 
     def _has_served(self, record: Rollback) -> bool:
-        """False if the records show that the revision has failed before its first request."""
+        """Whether the revision of a rollback can have had requests. False if the records show that it has failed before
+        its first one."""
         revisions = [one for one in self._cache.revisions(record.canary) if one.revision == record.revision]
         if record.weights or record.originals or not revisions:
             return True

@@ -14,13 +14,15 @@ from daemon.model.canary import CanaryRef
 
 _MIN_CANARIES = 8
 _QUIET_SECONDS = 0.1
-"""A sender needs a moment between an answer and its next webhook."""
+"""A burst ends this long after the last answer, because a sender needs a moment between an answer and its next
+webhook."""
 _MAX_SECONDS = 10.0
-"""After this time, the other work continues beside the alerts."""
+"""The longest time for which a burst holds other work back. Afterwards, that work continues beside the alerts."""
 
 
 class AlertBurst:
-    """Begins when alerts of many canaries wait at the same time, and ends shortly after the last answer."""
+    """A time in which alerts come before other work. It begins when alerts of many canaries wait at the same time, and
+    ends shortly after the last answer."""
 
     def __init__(self) -> None:
         self._waiting: Counter[CanaryRef] = Counter()
@@ -36,7 +38,7 @@ class AlertBurst:
         return not self._ended.is_set()
 
     def is_alert_waiting(self) -> bool:
-        """Also for a single alert, which begins no burst."""
+        """Whether any alert waits for its answer. That includes a single alert, which begins no burst."""
         return bool(self._waiting)
 
     def add(self, ref: CanaryRef, answer: asyncio.Future[Any]) -> None:
@@ -51,7 +53,7 @@ class AlertBurst:
             self._limit = answer.get_loop().call_later(_MAX_SECONDS, self._release)
 
     async def wait(self) -> None:
-        """Returns at once if there is no burst."""
+        """Waits until the burst releases the other work. Returns at once if there is no burst."""
         await self._ended.wait()
 
     def defer(self, ref: CanaryRef, callback: Callable[[], None]) -> None:

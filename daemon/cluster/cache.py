@@ -53,8 +53,9 @@ class ClusterCache(abc.ABC):
         self._with_missed_alerts: dict[tuple[str, str], CanaryRevision] = {}
         """By namespace and name, the records with an alert that has caused no rollback and is not resolved."""
         self._freezes: dict[str, Freeze] = {}
+        """The ``Freeze`` objects, by namespace."""
         self._earlier_freezes: dict[str, Freeze] = {}
-        """Both by namespace. The second are those of 0.12.0, until they are migrated."""
+        """The freezes of 0.12.0 by namespace, until they are migrated."""
 
     @abc.abstractmethod
     def put_canary(self, canary: Canary) -> None: ...
@@ -92,7 +93,7 @@ class ClusterCache(abc.ABC):
         return named if named in self._canaries else self._names.get(named, named)
 
     def list_names(self, ref: CanaryRef) -> tuple[CanaryRef, ...]:
-        """The settings can have each of them."""
+        """All names of a service. The settings can have each of them."""
         return self._canaries[ref].names if ref in self._canaries else (ref,)
 
     def workload(self, canary: Canary) -> Workload | None:
@@ -118,24 +119,25 @@ class ClusterCache(abc.ABC):
         )
 
     def reverted_workload(self, canary: Canary) -> Workload | None:
-        """The one that a revert writes."""
+        """The workload that a revert writes."""
         return self.workload(canary) if canary.has_controller else self.stable_workload(canary)
 
     def _find_deployment(self, canary: Canary, name: str) -> Workload | None:
-        """A Deployment with the name of a DaemonSet, for example, says nothing about the canary."""
+        """The Deployment of this name, unless the canary's workload has another kind. A Deployment with the name of a
+        DaemonSet, for example, says nothing about the canary."""
         is_other_kind = canary.workload_kind not in {"", DEPLOYMENT, canary.object_kind.kind}
         return None if is_other_kind else self.workloads(canary.workload_namespace).get(name)
 
     def workloads(self, namespace: str) -> Mapping[str, Workload]:
-        """By name."""
+        """The workloads of a namespace, by name."""
         return self._workloads.get(namespace, {})
 
     def services(self, namespace: str) -> Mapping[str, ServiceSpec]:
-        """By name. Empty without the permission to read Services."""
+        """The Services of a namespace, by name. Empty without the permission to read Services."""
         return self._routes.specs.get(namespace, {})
 
     def list_namespaces(self) -> set[str]:
-        """Those with a workload or a Service."""
+        """The namespaces that have a workload or a Service."""
         return self._workloads.keys() | self._routes.specs.keys()
 
     def all_services(self) -> Iterator[ServiceSpec]:
@@ -158,7 +160,10 @@ class ClusterCache(abc.ABC):
         return self._name_version(canary, self.stable_workload(canary), self.workload(canary))
 
     def _name_version(self, canary: Canary, workload: Workload | None, other: Workload | None) -> str:
-        """After a promotion, no name tells the sides apart. A record has the name from the time when one did."""
+        """Names the version of ``workload`` so that it differs from ``other``.
+
+        After a promotion, no name tells the sides apart. A record has the name from the time when one did.
+        """
         name = distinguishing_version(workload, other, self._labels)
         if workload is None or name not in workload_versions(other, self._labels):
             return name
@@ -190,7 +195,8 @@ class ClusterCache(abc.ABC):
         return [one for one in self.routes(canary) if ownership.has_consent(one, canary.backends, self.grants)]
 
     def ingresses(self, canary: Canary) -> list[Route]:
-        """Those that lead to either version. They need no consent, because they cannot leave their namespace."""
+        """The Ingresses that lead to either version. They need no consent, because they cannot leave their
+        namespace."""
         return [route for route in self.routes_to(canary.backends.of_both_versions) if route.splits_by_alternative]
 
     def main_ingresses(self, service: Service) -> list[Route]:
@@ -213,11 +219,11 @@ class ClusterCache(abc.ABC):
         return None
 
     def routes_to(self, backends: CanaryBackends) -> list[Route]:
-        """See ``RouteIndex.routes_to``."""
+        """The route objects that name a Service of these backends. See ``RouteIndex.routes_to``."""
         return self._routes.routes_to(backends, self.grants, self._backend_limit(backends))
 
     def find_own_route(self, canary: Workload, stable: Workload) -> replica_canaries.OwnRoute | None:
-        """For two Deployments that no canary uses."""
+        """Finds a route object that can lead to the canary pods alone, for two Deployments that no canary uses."""
         services = list(self.services(canary.namespace).values())
         own = frozenset((one.namespace, one.name) for one in services if one.selects(canary.labels))
         routes = self.routes_to(CanaryBackends(canary.namespace, shared=own))
@@ -230,7 +236,7 @@ class ClusterCache(abc.ABC):
 
     @property
     def route_changes(self) -> int:
-        """Increases with every change of a route object."""
+        """A counter that increases with every change of a route object."""
         return self._routes.changes
 
     def statuses(self, backends: CanaryBackends) -> Iterator[RouteStatus]:
@@ -246,7 +252,7 @@ class ClusterCache(abc.ABC):
         return self._routes.status(route, backends)
 
     def backends_with_ports(self, canary: Canary) -> CanaryBackends:
-        """For plans of route objects that are not in the cache."""
+        """The canary's backends with their ``port_changes``, for plans of route objects that are not in the cache."""
         return self._routes.add_ports(canary.backends, canary.ref.namespace)
 
     async def refuse_patch(self, patch: RoutePatch, backends: CanaryBackends) -> str:
@@ -281,7 +287,7 @@ class ClusterCache(abc.ABC):
         return self._records.records(ref)
 
     def revision_rollbacks(self, canary: Canary) -> list[Rollback]:
-        """Those of the canary's present revision, oldest first."""
+        """The rollbacks of the canary's present revision, oldest first."""
         return [record for record in self.records(canary.ref) if record.revision == canary.revision]
 
     def records_of_revision(self, namespace: str, revision: str) -> list[Rollback]:
@@ -295,11 +301,11 @@ class ClusterCache(abc.ABC):
         return self._records.all()
 
     def revisions(self, ref: CanaryRef) -> tuple[CanaryRevision, ...]:
-        """In no particular order."""
+        """The ``CanaryRevision`` records of a canary's releases, in no particular order."""
         return tuple(self._revisions.get(ref, {}).values())
 
     def list_kept_rules(self, canary: Canary) -> set[str]:
-        """See ``CanaryRevision.kept_rules``."""
+        """The rules that their owner has kept at 0% for the present revision. See ``CanaryRevision.kept_rules``."""
         current = (record for record in self.revisions(canary.ref) if record.revision == canary.revision)
         return {*record.kept_rules for record in current}
 

@@ -43,13 +43,15 @@ from daemon.traffic.routing.kinds.ingress.nginx import find_main_backends
 from daemon.util.concurrency.time_slices import END_SLICE, UpdatePriority, UpdateQueue
 
 _MAX_QUICK_BACKENDS = 200
-"""In all route objects of a canary. More of them need the time slices of a rebuild."""
+"""The most backends in all route objects of a canary that ``follow_weights`` handles. More of them need the time slices
+of a rebuild."""
 _MAX_ORIGINAL_VALUES = 200
 """Discovery reads at most this many original values of a route object to find the canary that was rolled back."""
 
 
 class CanaryDiscovery:
-    """The store calls this for each change. It puts canaries into the store and removes them."""
+    """Puts the canaries that route objects describe into the store, and removes them. The store calls it for each
+    change."""
 
     def __init__(
         self,
@@ -92,7 +94,8 @@ class CanaryDiscovery:
     # -- changes
 
     def routes_changed(self, refs: Iterable[RouteRef]) -> None:
-        """These route objects have changed, or the grants or records that their declarations depend on."""
+        """Updates the claims of these route objects, after they or the grants or records that their declarations depend
+        on have changed."""
         self._updates.add(self._update_claims, refs)
 
     def _claims_changed(self, keys: Iterable[ClaimKey]) -> None:
@@ -105,6 +108,7 @@ class CanaryDiscovery:
         canary = self._store.canary(ref)
         if claim is None or canary is None or self._canary_of.get(key) != ref or route.uid != canary.uid:
             return bool(route.controller_owner) and canary is not None and canary.has_controller
+
         workload = self._store.workload(canary)
         stable = self._store.stable_workload(canary)
         if workload is None or canary.hold is not None or claim.backends != discovery.declared_backends(route):
@@ -118,6 +122,7 @@ class CanaryDiscovery:
         paths = self._store.status(route, claim.backends).paths
         if not paths or claim.weighted != any(path.weighted for path in paths):
             return False
+
         self._claims[key] = dataclasses.replace(claim, route=route)
         self._primaries.clear()
         at_zero = all(status.at_zero for status in self._store.statuses(canary.backends))
@@ -134,17 +139,19 @@ class CanaryDiscovery:
         self._updates.add(self._rebuild_service, (one for one in services if one in self._by_service))
 
     def service_spec_changed(self, service: Service) -> None:
-        """Its selector can lead to another Deployment, and its protection can make an Ingress a stand-in."""
+        """Handles a change of a Service. Its selector can lead to another Deployment, and its protection can make an
+        Ingress a stand-in."""
         self._claims_changed(self._by_service.get(service, ()))
         self.routes_changed(self._services.list_dependents(*service))
         self._update_stand_ins([service])
 
     def hosts_changed(self, route: Route) -> None:
-        """A canary Ingress takes its stable backend from the main Ingress of the same host."""
+        """Updates the canary Ingresses that share a host with this route. They take their stable backend from the main
+        Ingress of that host."""
         self.routes_changed(other.ref for other in self._store.routes_with_same_hosts(route) if other.is_alternative)
 
     def workload_changed(self, *versions: Workload) -> None:
-        """A Deployment before the change, after it, or both."""
+        """Handles a change of a Deployment. ``versions`` are the Deployment before the change, after it, or both."""
         for one in versions:
             for key in (one.name, discovery.application_key(one)):
                 self.routes_changed(self._services.list_dependents(one.namespace, key))
@@ -152,12 +159,13 @@ class CanaryDiscovery:
                 self._updates.add(self._update_workload, refs)
 
     def controller_changed(self, canary: CanaryRef, services: Iterable[Service]) -> None:
-        """A controller's canary takes or frees its name and its Services."""
+        """Updates the claims when the canary of a controller takes or frees its name and its Services."""
         self._claims_changed(*self._by_service.get(service, ()) for service in services)
         self._request_rebuild({*self._by_name.get(canary, ()), *self._routes_of.get(canary, ())})
 
     def record_changed(self, canary: CanaryRef) -> None:
-        """A rollback has become active, or has ended. It decides between objects, and keeps a stable backend."""
+        """Handles a rollback that has become active, or has ended. An active one decides between objects, and keeps a
+        stable backend."""
         refs = self._by_name.get(canary, set()) | self._routes_of.get(canary, set())
         refs &= self._claims.keys()
         is_alone = len(refs) == 1 and refs == self._routes_of.get(canary)
@@ -165,12 +173,14 @@ class CanaryDiscovery:
             self._request_rebuild(refs)
 
     def rollback_written(self, record: Rollback) -> None:
-        """A rollback that does not name its service can keep those of a route object together."""
+        """Updates the shared route objects that a rollback has written, unless it names its service. Without that name,
+        it can keep the services of an object together."""
         written = () if record.service else record.weights
         self.routes_changed(filter(self._services.has_several, (change.route for change in written)))
 
     def release_changed(self, record: CanaryRevision) -> None:
-        """It is new, or has another phase. It can describe a canary that its route object no longer names."""
+        """Handles a record that is new, or has another phase. Such a record can describe a canary that its route object
+        no longer names."""
         canary = self._store.canary(record.canary)
         named = RouteRef(record.canary_kind.kind, record.namespace, discovery.read_route_name(record))
         self.routes_changed({named, canary.own_route if canary is not None else named})
@@ -181,7 +191,7 @@ class CanaryDiscovery:
             self._request_rebuild(self._outdated & self._routes_of.get(canary, set()))
 
     def find_canaries(self, service: Service) -> set[CanaryRef]:
-        """Those that use the Service for one of their versions."""
+        """The canaries that use the Service for one of their versions."""
         return {self._canary_of[ref] for ref in self._by_service.get(service, ()) if ref in self._canary_of}
 
     def rule(self, namespace: str, name: str) -> ServiceSubsets | None:
@@ -220,11 +230,13 @@ class CanaryDiscovery:
                 yield END_SLICE
                 fill_cache(route)
             yield END_SLICE
+
         self.refusals.pop(ref, None)
         self._services.forget(ref)
         route = self._store.route(ref)
         claims = self._build_claims(route) if route is not None else []
         before = self._list_claims(ref)
+
         for changed in (*before, *claims):
             self._update_stand_ins(() if changed.is_stand_in else _list_services(changed.backends))
             self.services_changed(backend.key for backend in changed.backends.stable)  # another can get the name
@@ -232,6 +244,7 @@ class CanaryDiscovery:
             self.routes_changed(
                 {other.route for one in reused for other in self._by_absent_object.get(one, ())} - {ref}
             )
+
         for claim in before:
             self._forget(claim.key)
         for claim in claims:
@@ -241,7 +254,7 @@ class CanaryDiscovery:
             self._assign(key, None)
 
     def _update_stand_ins(self, services: Iterable[Service]) -> None:
-        """The main Ingresses of these Services can begin or cease to stand in for a canary."""
+        """Updates the main Ingresses of these Services, which can begin or cease to stand in for a canary."""
         mains = (route.ref for service in services for route in self._store.main_ingresses(service))
         self.routes_changed(ref for ref in mains if all(claim.is_stand_in for claim in self._list_claims(ref)))
 
@@ -269,12 +282,17 @@ class CanaryDiscovery:
         return list(filter(None, claims))
 
     def _build_claim(self, route: Route, earlier: Route | None, scope: AnnotationScope) -> RouteClaim | None:
-        """``earlier`` is the result of ``_undo_rollbacks``. Of a shared object, both are the views of one service."""
+        """Finds the canary that a route object describes. Returns ``None`` if it describes none, or may not declare it.
+
+        ``earlier`` is the result of ``_undo_rollbacks``. Of a shared object, ``route`` and ``earlier`` are the views of
+        one service.
+        """
         declared = discovery.declared_backends(route)
         is_stand_in = False
         is_annotated = discovery.is_annotated(route)
         stored = self._store.route(route.ref) or route
         records = self._list_revisions(route, ClaimKey(route.ref, scope.service))
+
         if declared is not None and route.is_alternative and not declared.has_stable:
             mains = find_main_backends(route, declared.canary, self._store.routes_with_same_hosts(route))
             # A Service that can lead to the canary of a controller is no stable version.
@@ -295,6 +313,7 @@ class CanaryDiscovery:
             # Each route object of the service finds that record. A closed opt-in route must not become the primary.
             is_annotated |= described is not None and discovery.is_named_by(described, route)
             declared = discovery.declared_backends(route) or expected
+
         recorded = discovery.find_recorded_stable(route, declared, self._list_earlier_steps(route, declared, records))
         declared = recorded or declared
         backends, refusal = discovery.filter_backends(route, declared, self._store.grants)
@@ -302,6 +321,7 @@ class CanaryDiscovery:
             self.refusals[route.ref] = refusal
         if backends is None:
             return None
+
         weighted = any(path.weighted for path in self._store.status(stored, backends).paths)
         named = discovery.named_workloads(route, backends.namespace, self._store.grants)
         claim = RouteClaim(
@@ -319,7 +339,8 @@ class CanaryDiscovery:
         return dataclasses.replace(claim, workload=self._find_workload_name(claim))
 
     def _expect_for_ingress(self, route: Route) -> CanaryBackends | None:
-        """``None`` while another route object describes a canary of the same stable Service."""
+        """The backends of the next release for which a protected Ingress stands in. ``None`` while another route object
+        describes a canary of the same stable Service."""
         protected = {(spec.namespace, spec.name) for spec in self._find_specs(route.services) if spec.protected_canary}
         expected = discovery.expected_backends(route, protected)
         if expected is None:
@@ -331,7 +352,8 @@ class CanaryDiscovery:
         return list(filter(None, (self._store.services(namespace).get(name) for namespace, name in services)))
 
     def _list_revisions(self, route: Route, key: ClaimKey) -> tuple[CanaryRevision, ...]:
-        """Those of the service that the name of this claim finds. In a shared object, its Services find it too."""
+        """The records of the service that the name of this claim finds. In a shared object, its Services find it
+        too."""
         last = self._services.find_last(route, route.services) if key.service else None
         return self._store.revisions(last.canary if last is not None else self._store.find_ref(key.name))
 
@@ -509,6 +531,7 @@ class CanaryDiscovery:
                 # Computes the statuses that ``_build_canary`` needs in time slices.
                 statuses = self._store.statuses(self._add_stable(discovery.merge_backends(claims), None))
                 yield from itertools.takewhile(lambda status: status.at_zero, statuses)
+
         pending = [first] if first in self._outdated else []
         done = set[ClaimKey]()
         self._outdated.discard(first)
@@ -555,7 +578,7 @@ class CanaryDiscovery:
             self._store.drop_canary(ref)
 
     def _find_primary(self, claims: list[RouteClaim]) -> RouteClaim:
-        """An object that has the name of another canary comes last."""
+        """The claim whose route object is the primary one. An object that has the name of another canary comes last."""
         held = self._find_held(claims)
         group = {one.key for one in claims}
         free = [one for one in claims if not self._is_name_taken(one, group)]
@@ -586,13 +609,15 @@ class CanaryDiscovery:
         names = keep_free(self._names.list_names(unnamed))
         if not names and not self._is_route_of_controller(unnamed):
             names = keep_free(self._names.list_spare_names(unnamed))[:1]
+
         own_routes = (one.key.name.name for one in claims if one.route.ref.namespace == one.owner)
         # With subsets, it is the Service that both versions share.
         own_service = min((name for _, name in whole_services(backends.canary) or backends.shared), default="")
         return names and [*names, *self._names.keep_free(unnamed, sorted({*own_routes, own_service} - taken))]
 
     def _is_route_of_controller(self, unnamed: UnnamedCanary) -> bool:
-        """An object with the name of a controller's canary is a route of that one, unless stable has other pods."""
+        """Whether the object is a route of a controller's canary. It is if it has the name of that canary, unless
+        stable has other pods."""
         known = self._store.canary(CanaryRef(unnamed.namespace, unnamed.own))
         if known is None or not known.has_controller:
             return False
@@ -605,10 +630,12 @@ class CanaryDiscovery:
         stable = {backend.key for backend in backends.stable}
         others = (self._claims[ref] for service in stable for ref in self._by_service.get(service, set()) - group)
         rivals = [one for one in others if not one.is_stand_in and stable & {it.key for it in one.backends.stable}]
+
         usual = self._list_first_names(primary)
         if primary.route.splits_by_alternative and not primary.scope.service:
             mains = discovery.list_main_names(*self._store.main_ingresses(one) for one in stable)
             usual = mains or sorted(base_name(name) for _, name in stable)
+
         stable_workload = self._find_workload(backends, primary.named[1], stable=True)
         return UnnamedCanary(
             namespace=primary.route.ref.namespace,
@@ -622,7 +649,8 @@ class CanaryDiscovery:
         )
 
     def _list_first_names(self, primary: RouteClaim) -> list[str]:
-        """A second service can join the object after a rollback, and before the record of that release."""
+        """The names under which active rollbacks of the version in a shared object are stored. A second service can
+        join the object after a rollback, and before the record of that release."""
         workload = self._store.workloads(primary.owner).get(primary.workload)
         if workload is None or not primary.scope.service:
             return []
@@ -685,7 +713,8 @@ class CanaryDiscovery:
         return self._is_used(service) or self._selects_only_stable(service, backends)
 
     def _selects_only_stable(self, service: Service, backends: CanaryBackends) -> bool:
-        """A rule that cannot name a subset needs such a Service, and so does a route that names only the canary."""
+        """Whether the Service selects the stable pods and not the canary's. A rule that cannot name a subset needs such
+        a Service, and so does a route that names only the canary."""
         spec = self._store.services(service[0]).get(service[1])
         if spec is None:
             return False
@@ -734,6 +763,7 @@ class CanaryDiscovery:
             # Rules for opt-in and internal users are often not part of the chart, so they outlive the canary.
             at_zero = True
             is_named = False
+
         staged = is_named and discovery.uses_stage_driver(route)
         has_stages = staged and not self._is_finished(ref, workload)
         phase = discovery.find_phase(at_zero=at_zero, staged=has_stages, workload=workload, stable=stable)
@@ -772,7 +802,8 @@ class CanaryDiscovery:
         return is_held or bool(revisions.find_owner_weights(self._store.revisions(canary.ref), canary))
 
     def _is_finished(self, ref: CanaryRef, workload: Workload | None) -> bool:
-        """A finished canary that keeps its pods is no new release when a revert gives stable another version."""
+        """Whether the release of the workload's template is finished. A finished canary that keeps its pods is no new
+        release when a revert gives stable another version."""
         finished = {record.template_hash for record in self._store.revisions(ref) if record.finish is not None}
         return workload is not None and workload.template_hash in finished
 
@@ -782,13 +813,14 @@ class CanaryDiscovery:
 
 
 def _expect_for_route(route: Route, records: Sequence[CanaryRevision]) -> CanaryBackends | None:
-    """A rollback can remove the canary from its route before any record says what the route has named."""
+    """The backends that a route object is expected to have in a release. A rollback can remove the canary from its
+    route before any record says what the route has named."""
     is_pending = discovery.has_pending_revision(records, route.ref.kind)
     return discovery.expected_backends(route, route.services if is_pending else ())
 
 
 def _list_services(backends: CanaryBackends) -> set[Service]:
-    """Those of both versions, and those that can be stable by their names."""
+    """The Services of both versions, and those that can be stable by their names."""
     stable = (backend.key for backend in backends.stable)
     return {*backends.services, *stable, *discovery.possible_stable_services(backends)}
 

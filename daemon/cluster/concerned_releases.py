@@ -54,7 +54,8 @@ def _list_named_pods(cache: ClusterCache, index: CanaryIndex, name: Reference) -
 
 
 def _can_have(cache: ClusterCache, ref: CanaryRef, named: Collection[tuple[str, _Selector]]) -> bool:
-    """Whether the pods of either version can be among the named ones, as behind a further Service for metrics."""
+    """Whether the pods of either version of a canary can be among the named ones, as behind a further Service for
+    metrics."""
     canary = cache.canary(ref)
     if canary is None:
         return False

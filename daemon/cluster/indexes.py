@@ -22,23 +22,27 @@ _MAX_LATEST_RECORDS = 50
 MAX_CANARY_BACKENDS = 2 * MAX_BACKENDS
 """Limits the backends that lead to one canary, in all route objects of a namespace together."""
 MAX_SERVICE_BACKENDS = 10 * MAX_CANARY_BACKENDS
-"""The same for all canaries of one Service together. Each canary gets an equal part."""
+"""Limits the backends of all canaries of one Service together. Each canary gets an equal part."""
 MAX_FOREIGN_ROUTES = 100
+"""Limits the route objects that lead to one canary from a namespace without consent."""
 MAX_FOREIGN_BACKENDS = 500
-"""Limit the route objects and backends that lead to one canary from a namespace without consent."""
+"""Limits the backends that lead to one canary from a namespace without consent."""
 
 _CACHED_ITEMS = 1_000
+"""The fixed part of the limit on the paths and patch operations that are cached for a route object."""
 _CACHED_ITEMS_PER_BACKEND = 16
-"""Limits the paths and patch operations that are cached for a route object. Many canaries can share its backends."""
+"""How many more paths and patch operations are cached for each backend of a route object. Many canaries can share its
+backends."""
 
 _MAX_CHECKED_ROUTES = 50
-"""Route objects of one canary whose patch to zero is checked in advance."""
+"""The most route objects of one canary whose patch to zero is checked in advance."""
 
 _MAX_CHECKED_BACKENDS = 50
-"""Of an object whose patch to zero is checked in advance. The check reads the whole object again, for each canary."""
+"""The most backends of an object whose patch to zero is checked in advance. The check reads the whole object again, for
+each canary."""
 
 _MAX_LINKED_SERVICES = 5_000
-"""Of a route object that is too large, from all its versions."""
+"""Limits the Services to which a route object that is too large stays linked, from all its versions."""
 
 type RouteGroups = dict[tuple[str, str], dict[str, Route]]
 """Route objects by kind and namespace, then by name. All objects of a group have the same consent."""
@@ -59,9 +63,9 @@ class RecordIndex:
     def __init__(self) -> None:
         self._records: defaultdict[CanaryRef, dict[str, Rollback]] = defaultdict(dict)
         self._canaries: dict[tuple[str, str], CanaryRef] = {}
-        """By the namespace and name of the record."""
+        """The canary of each record, by the namespace and name of the record."""
         self._by_route: defaultdict[RouteRef, dict[tuple[str, str], Rollback]] = defaultdict(dict)
-        """Records with values that are not restored yet."""
+        """The records with values that are not restored yet, by route object."""
         self._by_alert: dict[str, set[tuple[CanaryRef, str]]] = {}
         """The canary and the name of each record, by the fingerprint of its alert."""
         self._by_revision: dict[tuple[str, str], set[str]] = {}
@@ -69,7 +73,8 @@ class RecordIndex:
         self._latest: list[Rollback] | None = None
 
     def latest(self) -> list[Rollback]:
-        """Of all canaries, the newest first. Their number is limited, because an alert searches them."""
+        """The latest rollbacks of all canaries, the newest first. Their number is limited, because an alert searches
+        them."""
         if self._latest is None:
             self._latest = heapq.nlargest(_MAX_LATEST_RECORDS, self.all(), key=lambda record: record.started_at)
         return self._latest
@@ -82,7 +87,7 @@ class RecordIndex:
         return [self._records[self._canaries[namespace, name]][name] for name in names]
 
     def records(self, ref: CanaryRef) -> tuple[Rollback, ...]:
-        """Oldest first."""
+        """The rollbacks of a canary, oldest first."""
         found = self._records.get(ref, {}).values()
         return tuple(sorted(found, key=lambda record: (record.created_at, record.name)))
 
@@ -105,7 +110,7 @@ class RecordIndex:
         return [original for record in records for original in record.originals if original.route == route]
 
     def put(self, record: Rollback) -> frozenset[RouteRef]:
-        """Returns the routes whose ``original_values`` have changed."""
+        """Adds or replaces a record. Returns the routes whose ``original_values`` have changed."""
         if self._canaries.get((record.namespace, record.name), record.canary) != record.canary:
             self.drop(record.namespace, record.name)  # deleted and created again for another canary
         before = self._unlink(self._records[record.canary].get(record.name))
@@ -123,7 +128,7 @@ class RecordIndex:
         return before ^ after
 
     def drop(self, namespace: str, name: str) -> tuple[CanaryRef | None, frozenset[RouteRef]]:
-        """Returns the canary of the record and the routes whose ``original_values`` have changed.
+        """Removes a record. Returns its canary and the routes whose ``original_values`` have changed.
 
         The canary is ``None`` if the record is unknown.
         """
@@ -214,7 +219,7 @@ class RouteIndex:
         return service in self._by_service
 
     def same_hosts(self, route: Route) -> Iterator[Route]:
-        """The objects of its kind and namespace that serve one of its hosts."""
+        """The objects with the kind and namespace of ``route`` that serve one of its hosts."""
         for host in route.hostnames | route.wildcard_hosts:
             yield from self._by_host.get(host, {}).get((route.ref.kind, route.ref.namespace), {}).values()
 
@@ -245,6 +250,7 @@ class RouteIndex:
             if sizes[key] <= limit:
                 sizes[key] += route.count_backends(backends.services)
             is_excess = not has_consent and (counts[key] > MAX_FOREIGN_ROUTES or sizes[key] > MAX_FOREIGN_BACKENDS)
+
             if is_excess or sizes[key] > limit:
                 status = routes.skip(route)
             else:
@@ -263,7 +269,8 @@ class RouteIndex:
         return self._inspect(route, self.add_ports(backends, route.ref.namespace), check=check)
 
     def add_ports(self, backends: CanaryBackends, namespace: str) -> CanaryBackends:
-        """For a route object in ``namespace``. Only this namespace and the canary's own have a say (invariant 11)."""
+        """Adds the ``port_changes`` to the backends, for a route object in ``namespace``. Only this namespace and the
+        canary's own have a say (invariant 11)."""
         if (backends, namespace) not in self._with_ports:
             services = dict.fromkeys((*sorted(one.key for one in backends.stable), *sorted(backends.services)))
             rules = (
@@ -333,7 +340,7 @@ class RouteIndex:
             _add_route(self._by_service, service, route)
 
     def drop(self, ref: RouteRef) -> Route | None:
-        """Returns the removed object. ``None`` if it was unknown."""
+        """Removes an object and returns it. Returns ``None`` if it was unknown."""
         self._unlink(ref, self._services.pop(ref, ()))
         return self._remove(ref)
 

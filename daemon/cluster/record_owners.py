@@ -22,13 +22,13 @@ from daemon.model.route import Service
 
 
 class RecordOwners:
-    """The store tells it of each canary."""
+    """Assigns records to canaries. The store tells it of each canary."""
 
     def __init__(self, store: ClusterCache, names: ServiceNames) -> None:
         self._store = store
         self._names = names
         self._by_stable: defaultdict[Service, set[CanaryRef]] = defaultdict(set)
-        """The canaries without a controller."""
+        """The canaries without a controller, by their stable Service."""
 
     def link(self, canary: Canary) -> None:
         for service in _list_services(canary):
@@ -39,7 +39,7 @@ class RecordOwners:
             discard(self._by_stable, service, canary.ref)
 
     def list_releases(self, canary: Canary) -> list[CanaryRevision]:
-        """Those of the canary's service, which can belong to it."""
+        """The releases of the canary's service, which can belong to the canary."""
         return self._names.releases.of_services(canary.ref.namespace, _list_services(canary))
 
     def list_namesakes(self, canary: Canary) -> list[CanaryRevision]:
@@ -79,13 +79,15 @@ class RecordOwners:
         return running or self._find_by_name(record, refs)
 
     def _find_release(self, record: Rollback) -> CanaryRevision | None:
-        """A person's request can have the revision of another canary. Only Pullback's evaluation excludes that."""
+        """The record of the release that a rollback is about. A person's request can have the revision of another
+        canary, and only Pullback's evaluation excludes that."""
         releases = self._names.releases.of_revision(record.namespace, record.revision)
         same_name = [release for release in releases if release.stored_ref == record.stored_ref]
         return next(reversed(same_name or (releases if record.is_accepted else [])), None)
 
     def _find_by_name(self, release: CanaryRevision, of_service: list[CanaryRef]) -> CanaryRef:
-        """``of_service`` are the canaries that have the stable Service of the release."""
+        """The canary of a release whose version no canary runs. ``of_service`` are the canaries that have the stable
+        Service of the release."""
         stored = release.stored_ref
         named = self._store.canary(self._store.find_ref(stored))
         if named is not None and named.ref in of_service:

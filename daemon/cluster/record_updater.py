@@ -20,7 +20,7 @@ class RecordUpdater:
         self._store = store
         self._rollback_client = rollback_client
         self._locks = Turns()
-        """By record, so that the updates of this process do not conflict with each other."""
+        """One lock for each record, so that the updates of this process do not conflict with each other."""
 
     async def update(self, ref: CanaryRef, name: str, change: Callable[[Rollback], StatusPatch]) -> Rollback:
         """Applies ``change`` to the latest version. An empty patch is not written.
@@ -58,7 +58,7 @@ class RevisionUpdater:
     async def update(
         self, ref: CanaryRef, name: str, change: Callable[[CanaryRevision], CanaryRevision]
     ) -> CanaryRevision:
-        """Works like ``RecordUpdater.update``."""
+        """Applies ``change`` to the latest version of a record. It retries and raises like ``RecordUpdater.update``."""
 
         async def write(record: CanaryRevision) -> CanaryRevision:
             after = change(record)
@@ -83,7 +83,8 @@ async def _write_with_retry[Record](
     write: Callable[[Record], Awaitable[Record]],
     read: Callable[[], Awaitable[Record | None]],
 ) -> Record:
-    """Starts from the version in the store. After a conflict, reads the current version into the store."""
+    """Writes a record, starting from its version in the store. After a conflict, reads the current version into the
+    store and tries again."""
 
     def require(record: Record | None) -> Record:
         if record is None:

@@ -20,18 +20,19 @@ class _By(enum.Enum):
 
 
 class ReleaseIndex:
-    """It has the records that name a stable Service. Each query returns the oldest first.
+    """An index of the records that name a stable Service. Each query returns the oldest first.
 
     A query finds only records of one namespace, so those of another have no say (invariant 11).
     """
 
     def __init__(self) -> None:
         self._records: dict[str, dict[str, CanaryRevision]] = {}
-        """By namespace and name."""
+        """The records, by namespace and name."""
         self._names: defaultdict[tuple[str, _By, Hashable], set[str]] = defaultdict(set)
 
     def replace(self, before: CanaryRevision | None, after: CanaryRevision | None) -> list[CanaryRevision]:
-        """Returns those of the two records whose change can concern the name or the last release of a service."""
+        """Replaces ``before`` with ``after``. Returns those of the two whose change can concern the name or the last
+        release of a service."""
         old = _list_keys(before) if before is not None else []
         new = _list_keys(after) if after is not None else []
         if before is not None and old:

@@ -12,7 +12,8 @@ from daemon.util.concurrency.time_slices import UpdatePriority, UpdateQueue
 
 
 class ReplicaDiscovery:
-    """A change costs nothing in a namespace without such annotations."""
+    """Puts the canaries by replicas into the store, and removes them. A change costs nothing in a namespace where no
+    annotation declares one."""
 
     def __init__(
         self,
@@ -67,7 +68,8 @@ class ReplicaDiscovery:
         return any(self._find_shared_service(workload, stable) for workload in filter(None, canaries))
 
     def _rebuild(self, namespace: str) -> Iterator[None]:
-        """If several objects declare one canary, only one of them counts."""
+        """Rebuilds the declared canaries of a namespace. If several objects declare one canary, only one of them
+        counts."""
         by_canary = {pair[0]: (source, pair) for source, pair in sorted(self._declared.get(namespace, {}).items())}
         for source, declared in by_canary.values():
             if self._declared.get(namespace, {}).get(source) == declared:
@@ -75,7 +77,7 @@ class ReplicaDiscovery:
             yield
 
     def _replace(self, namespace: str, declared: tuple[str, str], canary: Canary | None) -> None:
-        """The canary of these Deployments can have had another name."""
+        """Replaces the canary of these Deployments, which can have had another name. ``None`` removes it."""
         for known in self._find_users(namespace, declared[0]):
             is_own = known.is_by_replicas and known.object_ref.name == declared[0]
             if is_own and (canary is None or known.ref != canary.ref):

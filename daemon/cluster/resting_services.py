@@ -24,7 +24,8 @@ _WORKLOADS = discovery.WORKLOAD_ANNOTATION, discovery.STABLE_WORKLOAD_ANNOTATION
 
 
 class RestingServices:
-    """Its updates come after those of the other discoveries, so it fills only the gaps that they leave."""
+    """Puts a canary into the store for each resting service. Its updates come after those of the other discoveries, so
+    it fills only the gaps that they leave."""
 
     def __init__(
         self,
@@ -46,7 +47,7 @@ class RestingServices:
         self._updates.add(self._rebuild, services, UpdatePriority.REBUILD)
 
     def workload_changed(self, namespace: str, name: str) -> None:
-        """The Deployment has changed, or the canaries that use it."""
+        """Rebuilds the services that depend on a Deployment, after it or the canaries that use it have changed."""
         self.services_changed(self._by_workload.get((namespace, name), ()))
 
     def rollback_changed(self, ref: CanaryRef) -> None:
@@ -96,7 +97,8 @@ class RestingServices:
     def _list_names(
         self, service: Service, last: CanaryRevision, stable: Workload, *, is_reused: bool
     ) -> list[CanaryRef]:
-        """Empty if the service goes on under its name with other objects, or under a controller."""
+        """The names of a resting service. Empty if it goes on under its name with other objects, or under a
+        controller."""
         unnamed = UnnamedCanary(
             namespace=service[0],
             stable={service},
@@ -107,6 +109,7 @@ class RestingServices:
         names = list(named) or self._names.list_spare_names(unnamed)[:1]
         if not names or self._is_taken(CanaryRef(service[0], names[0]), service):
             return []
+
         # A canary Ingress usually has the name of its Service, and people can know the service by it.
         removed = discovery.read_recorded_backend(last, CANARY_ANNOTATION)
         if removed is not None and not is_reused:

@@ -21,21 +21,22 @@ from daemon.model.service import ServiceSpec
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class WorkloadFinders:
-    """They return the Deployment behind the backends of each version."""
+    """The functions that return the Deployment behind the backends of each version."""
 
     canary: Callable[[CanaryBackends], Workload | None]
     stable: Callable[[CanaryBackends], Workload | None]
 
 
 class RouteServices:
-    """Discovery asks it for each new version of a route object."""
+    """Divides route objects into their services. Discovery asks it for each new version of a route object."""
 
     def __init__(self, store: ClusterCache, releases: ReleaseIndex, find: WorkloadFinders) -> None:
         self._store = store
         self._releases = releases
         self._find = find
         self._inputs: dict[RouteRef, set[tuple[str, str]]] = {}
-        """Only for objects with signs of several services."""
+        """The Services and workload keys on which the division of an object depends. Only objects with signs of several
+        services have them."""
         self._by_input: defaultdict[tuple[str, str], set[RouteRef]] = defaultdict(set)
 
     def list_dependents(self, namespace: str, key: str) -> set[RouteRef]:
@@ -51,7 +52,8 @@ class RouteServices:
             discard(self._by_input, key, ref)
 
     def divide(self, route: Route, earlier: Route | None) -> list[ServicePart]:
-        """Empty if the whole object describes one canary. ``earlier`` is the object before its rollbacks."""
+        """The services of a route object. Empty if the whole object describes one canary. ``earlier`` is the object
+        before its rollbacks."""
         lasts = (self.find_last(route, [service]) for service in sorted(route.services))
         listed = shared_routes.list_candidates(route, earlier, filter(None, lasts))
         candidates = [part for part in dict.fromkeys(listed) if self._is_allowed(route, part)]
@@ -103,6 +105,7 @@ class RouteServices:
 
 
 def _with_usual_stable(backends: CanaryBackends) -> CanaryBackends:
-    """The last step of a release can name only the canary."""
+    """Adds the Services with the usual stable names if the backends have no stable one. The last step of a release can
+    name only the canary."""
     usual = (Backend(*service) for service in discovery.possible_stable_services(backends))
     return discovery.with_stable(backends, backends.stable or usual)

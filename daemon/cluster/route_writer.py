@@ -21,7 +21,8 @@ class RouteWriter:
     client: protocols.RouteClient
 
     async def set_weight(self, canary: Canary, patches: Iterable[RoutePatch], weight: float, rank: Rank) -> None:
-        """The canary's own object is first, because it names the stage that permits the weight."""
+        """Writes the patches that set a weight. The canary's own object is first, because it names the stage that
+        permits the weight."""
         for patch in sorted(patches, key=lambda one: one.route != canary.own_route):
             await self._write(add_staged_weight(patch, canary, weight), canary.backends, rank)
 

@@ -41,12 +41,13 @@ class UnnamedCanary:
     stable_workload: str
     workload: str
     own: str = ""
-    """The name of its object."""
+    """The name of the canary's object."""
     usual: Sequence[str] = ()
     rivals: Collection[str] = ()
     """The Deployments of the other canaries of its service."""
     is_first: bool = True
-    """Among those canaries. Only the first can take a name of the service that it does not have yet."""
+    """The canary is the first among those of its service. Only the first can take a name of the service that it does
+    not have yet."""
 
     @property
     def stable_objects(self) -> frozenset[ObjectName]:
@@ -54,7 +55,8 @@ class UnnamedCanary:
 
 
 class ServiceNames:
-    """The store tells it of each Service, and keeps ``releases`` up to date."""
+    """Finds the free names for the canary of a service. The store tells it of each Service, and keeps ``releases`` up
+    to date."""
 
     def __init__(self, store: ClusterCache) -> None:
         self._store = store
@@ -63,7 +65,8 @@ class ServiceNames:
         """The Services by their annotation ``pullback.dev/protected-canary``."""
 
     def replace_service(self, before: ServiceSpec | None, after: ServiceSpec | None) -> set[CanaryRef]:
-        """Returns the names in the annotations of both."""
+        """Indexes the annotation of a changed Service. Returns the names that the annotation has had before and after
+        the change."""
         old = _read_mark(before)
         new = _read_mark(after)
         if before is not None and old is not None:
@@ -85,7 +88,8 @@ class ServiceNames:
     # -- the names of one canary
 
     def list_names(self, canary: UnnamedCanary) -> list[str]:
-        """The free names of the rules 1 to 3, in their order."""
+        """The free names of a canary in their order: protected, recorded and usual ones (rules 1 to 3 of this
+        module)."""
         records = self.releases.of_services(canary.namespace, canary.stable)
         specs = filter(None, map(self._find_spec, sorted(canary.stable)))
         marks = [spec.protected_canary for spec in specs]
@@ -99,7 +103,7 @@ class ServiceNames:
         return self._keep_own(canary, [*self._keep_unheld(canary, shared, records), canary.own])
 
     def list_spare_names(self, canary: UnnamedCanary) -> list[str]:
-        """The free names of rule 4."""
+        """The free spare names of a canary, which come from its Services (rule 4 of this module)."""
         stable = sorted(name for _, name in canary.stable)
         names = [*map(base_name, stable), *stable] if canary.is_first else []
         return self.keep_free(canary, [*names, canary.workload])
@@ -115,7 +119,8 @@ class ServiceNames:
     # -- between two canaries of one service
 
     def _keep_unheld(self, canary: UnnamedCanary, names: Iterable[str], records: Sequence[CanaryRevision]) -> list[str]:
-        """A canary without a record follows those that are gone, so only the present ones keep their names from it."""
+        """The ``names`` that no other canary of the service holds. A canary without a record follows those that are
+        gone, so only the present ones keep their names from it."""
         own = next((record for record in reversed(records) if _is_of(record, canary)), None)
         held = {
             holder.stored_ref.name

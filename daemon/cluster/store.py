@@ -75,9 +75,10 @@ class StoreListener(Protocol):
 
 
 class Store(ClusterCache):
-    """A changed object is visible immediately. ``updates`` then rebuilds discovered canaries and calls the listeners.
+    """The cache together with the methods that change it.
 
-    In between, a canary can be older than its routes. Code that writes for a canary calls ``wait_for_updates`` first.
+    A changed object is visible immediately. ``updates`` then rebuilds discovered canaries and calls the listeners. In
+    between, a canary can be older than its routes. Code that writes for a canary calls ``wait_for_updates`` first.
     """
 
     def __init__(
@@ -161,7 +162,8 @@ class Store(ClusterCache):
         return answer
 
     async def refresh(self, known: _Object | None, read: Callable[[], Awaitable[_Object | None]]) -> None:
-        """Like ``put_answer``. If the object is gone, removes ``known``, its version from before the read."""
+        """Reads an object and stores it, like ``put_answer``. If the object is gone, removes ``known``, its version
+        from before the read."""
         with contextlib.suppress(errors.NotFound):
             if await self.put_answer(read()) is not None:
                 return
@@ -209,9 +211,11 @@ class Store(ClusterCache):
             if (stable := canary.own_stable_workload) is not None and not stable.ready_replicas:
                 stable = follow_waking(stable, known.own_stable_workload)
                 canary = dataclasses.replace(canary, own_stable_workload=stable)
+
         canary = self._add_history(canary)
         if canary == known:
             return
+
         with self.updates.change(canary.ref.namespace):
             self._link(canary, known)
             if known is None or known.other_names != canary.other_names:
@@ -224,6 +228,7 @@ class Store(ClusterCache):
         if known is not None:
             self._unlink(known)
         self._canaries[canary.ref] = canary
+
         self._owners.link(canary)
         for workload in _workload_names(canary):
             self._canaries_by_workload[workload].add(canary.ref)
@@ -234,6 +239,7 @@ class Store(ClusterCache):
         if canary.hold is not None and canary.hold.pinned_service:
             self._pinning[canary.ref.namespace].add(canary.ref)
         self._update_index(canary)
+
         if canary.has_controller and (known is None or _claim(known) != _claim(canary)):
             self.discovery.controller_changed(canary.ref, canary.services | (known or canary).services)
         if known is None or known.object_kind != canary.object_kind:
@@ -241,10 +247,11 @@ class Store(ClusterCache):
         if known is None or _workload_names(known) != _workload_names(canary):
             for workload in (*_workload_names(canary), *_workload_names(known or canary)):
                 self._resting.workload_changed(*workload)
+
         self.notify(canary.ref)
 
     def _take_names(self, canary: Canary) -> None:
-        """Its other names lead to it, while no canary has one of them as its own."""
+        """Lets the other names of a canary lead to it, while no canary has one of them as its own."""
         owners = {self._names.get(name, name) for name in canary.names}
         if self._names.get(canary.ref) not in self._canaries:
             self._names.pop(canary.ref, None)
@@ -253,7 +260,7 @@ class Store(ClusterCache):
             self._move_records(owner)
 
     def _move_records(self, owner: CanaryRef) -> None:
-        """Those that now belong to another canary."""
+        """Moves the records of ``owner`` that now belong to another canary."""
         self._move_rollbacks(self.records(owner))
         for revision in (*self.revisions(owner), *self.configuration_records(owner)):
             if self._owners.assign(revision).canary != owner:
@@ -261,7 +268,8 @@ class Store(ClusterCache):
                 self.put_revision(revision)
 
     def _move_rollbacks(self, records: Iterable[Rollback]) -> None:
-        """The new canary continues a rollback from the record, as a new leader does."""
+        """Moves those rollbacks that belong to another canary. That canary continues a rollback from the record, as a
+        new leader does."""
         for rollback in records:
             if self._owners.assign(rollback) is not rollback:
                 self.drop_record(rollback.namespace, rollback.name)
@@ -387,7 +395,8 @@ class Store(ClusterCache):
         self._service_spec_changed((namespace, name), marks, is_redirected=False)
 
     def _service_spec_changed(self, service: Service, marks: set[CanaryRef], *, is_redirected: bool) -> None:
-        """``marks`` are the names that its annotation has had before and after the change."""
+        """Updates what depends on a changed Service. ``marks`` are the names that its annotation has had before and
+        after the change."""
         recorded = {record.stored_ref for record in self.service_names.releases.of_services(service[0], [service])}
         with self.updates.change(service[0]):
             self.updates.add(self._name_changed, sorted(marks | recorded))
@@ -413,7 +422,8 @@ class Store(ClusterCache):
                 self.discovery.hosts_changed(route)
 
     def _follow_weights(self, route: Route) -> bool:
-        """Skips the rediscovery. An object that leads to several canaries needs its time slices."""
+        """Updates the only canary of a route without a rediscovery, and returns whether that was possible. An object
+        that leads to several canaries needs the time slices of a rediscovery."""
         refs = {*self._canaries_by_service.get(service, ()) for service in route.services}
         if len(refs) != 1 or not self.discovery.follow_weights(route, *refs):
             return False
@@ -427,7 +437,7 @@ class Store(ClusterCache):
             self._route_changed(ref, route.services)
 
     def destinations(self, canary: Canary) -> Destinations:
-        """Includes route objects that lead only to the stable version."""
+        """What the backends of a canary can lead to. It includes route objects that lead only to the stable version."""
         backends = canary.backends
         both = dataclasses.replace(backends, shared=backends.shared | {one.key for one in backends.stable})
         routes = [route for route in self.routes_to(both) if ownership.has_consent(route, both, self.grants)]
@@ -446,7 +456,8 @@ class Store(ClusterCache):
         return stable
 
     def _follow(self, canary: Canary, routes: Sequence[Route]) -> Destinations:
-        """A controller writes the selectors of its Services itself."""
+        """Collects the ``Destinations`` of these routes. Under a controller it has no selectors, because a controller
+        writes those of its Services itself."""
         stable = () if canary.has_controller else canary.backends.stable
         services = (self.services(one.namespace).get(one.service) for one in stable)
         selectors = {(one.namespace, one.name): one.selector for one in services if one is not None}
@@ -456,7 +467,8 @@ class Store(ClusterCache):
         )
 
     def put_rule(self, rule: ServiceSubsets) -> bool:
-        """Returns False for a DestinationRule of another namespace than the Service's. It has no effect."""
+        """Stores a DestinationRule. Returns False for one of another namespace than the Service's, which has no
+        effect."""
         is_trusted = is_trusted_rule(rule, self._istio_root_namespace)
         is_changed = is_trusted and rule != self.discovery.rule(rule.namespace, rule.name)
         self.discovery.set_rule(rule.namespace, rule.name, rule if is_trusted else None)
@@ -547,7 +559,7 @@ class Store(ClusterCache):
             self._summarize_past(ref)
 
     def put_summaries(self, records: Sequence[CanaryRevision]) -> None:
-        """Like ``put_revision`` for many records of one namespace, but updates each canary only once."""
+        """Stores many records of one namespace. Unlike ``put_revision``, it updates each canary only once."""
         new = [record for record in records if (record.namespace, record.name) not in self._revision_canaries]
         if not new:
             return
@@ -589,7 +601,8 @@ class Store(ClusterCache):
             self.service_names.releases.replace(record, summary)
 
     def _index_release(self, before: CanaryRevision | None, after: CanaryRevision | None) -> bool:
-        """Returns whether the change can concern the name or the last release of a service without a controller."""
+        """Updates the index of releases. Returns whether the change can concern the name or the last release of a
+        service without a controller."""
         releases = self.service_names.releases
         changed = releases.replace(before, after)
         for record in changed:
@@ -600,7 +613,8 @@ class Store(ClusterCache):
         return bool(changed)
 
     def _canary_workload_changed(self, workload: tuple[str, str]) -> None:
-        """The Deployment of an earlier canary can have gone, or can run another service now."""
+        """Rebuilds the services whose earlier canary had this Deployment. It can have gone, or can run another service
+        now."""
         named = service_objects.ObjectName(DEPLOYMENT, *workload)
         self._releases_changed(self.service_names.releases.with_canary_objects(named.namespace, [named]))
 
@@ -608,7 +622,8 @@ class Store(ClusterCache):
         self._rebuild_services(set(filter(None, map(service_objects.read_stable_service, records))))
 
     def _name_changed(self, ref: CanaryRef) -> None:
-        """Another service, or another canary of the same one, can have the right to this name now."""
+        """Rebuilds the services that claim this name. Another service, or another canary of the same one, can have the
+        right to it now."""
         holder = self.canary(self.find_ref(ref))
         held = service_objects.list_stable_services(holder) if holder is not None else set()
         self._rebuild_services(self.service_names.list_claimants(ref) | held)
@@ -650,7 +665,7 @@ class Store(ClusterCache):
             self.notify(ref)
 
     def _index_closed_rules(self, ref: CanaryRef, *changed: CanaryRevision | None) -> None:
-        """A route object still describes its canary while its rules are closed."""
+        """Updates the index of closed rules. A route object still describes its canary while its rules are closed."""
         routes = {one.route for record in filter(None, changed) for one in record.closed_rules}
         if not routes:
             return
@@ -678,6 +693,7 @@ class Store(ClusterCache):
                 await slices.yield_if_due()
             if controller_of(canary).traits.has_one_object:
                 return
+
         namespaces = {ref.namespace, canary.workload_namespace if canary else ref.namespace}
 
         def is_done() -> bool:
@@ -688,7 +704,8 @@ class Store(ClusterCache):
         await self.updates.wait_until(is_done)
 
     async def wait_in_background(self, ref: CanaryRef) -> None:
-        """Like ``wait_for_updates``, but only one task of a namespace continues in each iteration of the event loop.
+        """Waits like ``wait_for_updates``, but only one task of a namespace continues in each iteration of the event
+        loop.
 
         A change can start the tasks of hundreds of canaries. An alert would otherwise wait for all of them.
         """
@@ -738,7 +755,8 @@ class Store(ClusterCache):
 
     @override
     def services(self, namespace: str) -> Mapping[str, ServiceSpec]:
-        """A pinned Service keeps the selector of its team, so that gateways still count it for both versions."""
+        """The Services of a namespace, by name. A pinned Service keeps the selector of its team, so that gateways still
+        count it for both versions."""
         services = super().services(namespace)
         for ref in self._pinning.get(namespace, ()):
             services = argo_pin.hide_pin(self._canaries[ref], services)

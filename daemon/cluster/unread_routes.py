@@ -33,6 +33,7 @@ def find_doubt(store: Store, unreadable: UnreadableObjects, match: CorrelationRe
         return None
     if not problems:
         return None
+
     ref = min(problems, key=lambda one: (one.namespace != namespace, one.namespace, one.name, one.kind))
     others = f" (and {len(problems) - 1} more)" if problems.keys() - {ref} else ""
     detail = f"it can be about {ref.kind} {ref.namespace}/{ref.name}{others}, which cannot be read: {problems[ref]}"
@@ -43,7 +44,8 @@ def find_doubt(store: Store, unreadable: UnreadableObjects, match: CorrelationRe
 
 
 def _seems_idle(store: Store, canary: Canary) -> bool:
-    """By its routes alone. The alert of an active rollback stays with that rollback."""
+    """Whether a canary without a controller seems to have no release, by its routes alone. The alert of an active
+    rollback stays with that rollback."""
     return not (canary.has_controller or canary.is_releasing or any(one.is_active for one in store.records(canary.ref)))
 
 

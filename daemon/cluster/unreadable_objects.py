@@ -15,7 +15,7 @@ _MAX_LARGE_OBJECTS_BYTES = 48 * 1024 * 1024
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class UnreadableObject:
-    """``versions`` counts the unreadable versions since the last readable one."""
+    """An object that cannot be read. ``versions`` counts the unreadable versions since the last readable one."""
 
     kind: str
     namespace: str
@@ -30,14 +30,16 @@ class UnreadableObject:
 
 
 class UnreadableObjects:
-    """``report`` is called for the first, second, fourth, eighth … unreadable version of an object."""
+    """The objects that cannot be read at present. ``report`` is called for the first, second, fourth, eighth …
+    unreadable version of an object."""
 
     def __init__(self) -> None:
         self._objects: dict[tuple[str, str, str], UnreadableObject] = {}
         self.report: Callable[[UnreadableObject], None] = lambda _: None
 
     def update(self, kind: str, namespace: str, name: str, version: str, problem: str) -> None:
-        """Called for each observed version. ``problem`` is empty if it is readable, or if the object is deleted."""
+        """Notes one observed version of an object. ``problem`` is empty if it is readable, or if the object is
+        deleted."""
         key = (kind, namespace, name)
         if not problem:
             self._objects.pop(key, None)
@@ -53,7 +55,7 @@ class UnreadableObjects:
             self.report(unreadable)
 
     def problem(self, kind: str, namespace: str, name: str) -> str:
-        """Empty if the object is readable or does not exist."""
+        """Why an object cannot be read. Empty if it is readable or does not exist."""
         found = self._objects.get((kind, namespace, name))
         return found.problem if found is not None else ""
 
@@ -65,7 +67,7 @@ class UnreadableObjects:
         return Counter(one.kind for one in self._objects.values())
 
     def warning(self) -> str:
-        """One line without names of objects. Empty if every object is readable."""
+        """Counts the unreadable objects by kind, in one line without their names. Empty if every object is readable."""
         counts = ", ".join(f"{count} {kind}" for kind, count in sorted(self.counts().items()))
         return f"objects that cannot be read: {counts}; the log and `pullback doctor` name them" if counts else ""
 
@@ -77,10 +79,10 @@ class LargeObjects:
         """``smallest``: the memory in bytes from which an object is large."""
         self._smallest = smallest
         self._sizes: defaultdict[str, dict[tuple[str, str], int]] = defaultdict(dict)
-        """By namespace, then by kind and name."""
+        """The size of each large object: by namespace, then by kind and name."""
 
     def update(self, kind: str, namespace: str, name: str, size: int) -> str:
-        """Called for each observed version. ``size`` in bytes is 0 if the object is deleted.
+        """Notes the ``size`` of one observed version in bytes, which is 0 if the object is deleted.
 
         Returns why this version must not be read. The previous one then stays in the store.
         """
@@ -91,6 +93,7 @@ class LargeObjects:
             if not sizes:
                 del self._sizes[namespace]
             return ""
+
         is_too_much = sum(sizes.values()) + size > _MAX_LARGE_OBJECTS_BYTES
         if before or not is_too_much:
             sizes[key] = before if is_too_much else size

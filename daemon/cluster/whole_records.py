@@ -11,7 +11,8 @@ from daemon.util import errors
 type ReadWhole = Callable[[Iterable[CanaryRevision]], Awaitable[list[CanaryRevision]]]
 
 _PARALLEL_READS = 4
-"""For all requests together, so that people who browse the history leave the API server to the rollbacks."""
+"""The most reads at a time for all requests together, so that people who browse the history leave the API server to the
+rollbacks."""
 
 
 class WholeRecords:
@@ -20,7 +21,8 @@ class WholeRecords:
         self._turns = asyncio.Semaphore(_PARALLEL_READS)
 
     async def read(self, records: Iterable[CanaryRevision]) -> list[CanaryRevision]:
-        """In the same order. After the first error, the remaining summaries stay as they are."""
+        """Returns the records in the same order, with each summary replaced by its whole record. After the first error,
+        the remaining summaries stay as they are."""
         found = []
         has_failed = False
         for record in records:

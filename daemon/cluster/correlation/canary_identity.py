@@ -70,7 +70,7 @@ class CanaryIdentity:
         return host_names((self.namespace, service), self.cluster_domain)[1:]
 
     def _list_names(self) -> Iterator[tuple[Kind, Side, Iterable[str]]]:
-        """A later entry replaces an earlier one with the same name."""
+        """Yields the names by kind and meaning. A later entry replaces an earlier one with the same name."""
         applications = {base_name(name) for name in self.workloads | self.services}
         stable = self.stable_workloads | self.stable_services
         services = (
@@ -79,6 +79,7 @@ class CanaryIdentity:
             (Side.STABLE_OR_BOTH, self.stable_services & applications),
             (Side.CANARY, self.services),
         )
+
         yield Kind.CANARY, Side.CANARY, (self.ref.name, *self.other_names)
         yield Kind.WORKLOAD, Side.STABLE, self.stable_workloads
         yield Kind.WORKLOAD, Side.BOTH if self.pod_hash else Side.CANARY, self.workloads
@@ -86,6 +87,7 @@ class CanaryIdentity:
         for side, names in services:
             yield Kind.SERVICE, side, names
             yield Kind.BACKEND, side, (f"{self.namespace}-{name}" for name in names)
+
         yield Kind.VERSION, Side.STABLE, map(without_prefix, (*self.stable_versions, self.stable_pod_hash))
         # After a promotion, the stable pods run the version of the canary.
         own_versions = self.versions if self.active else self.versions - self.stable_versions - {self.stable_pod_hash}
@@ -101,6 +103,7 @@ def build_identity(canary: Canary, versions: frozenset[str], hosts: frozenset[st
     workloads = frozenset({canary.workload, canary.ref.name if is_rollout else ""} - {""})
     # A preview Service with the name of the application must not turn all its alerts into those of the canary.
     previews = {canary.traffic.preview_service if canary.traffic else ""} - {"", *workloads}
+
     return CanaryIdentity(
         ref=canary.ref,
         namespace=canary.workload_namespace,
@@ -138,7 +141,8 @@ def identify(
 
 
 def _marks_stable(label: str, value: str, canary_labels: Mapping[str, str]) -> bool:
-    """If the canary pods lack the label, a rule can still add it to their alerts, unless it says "stable"."""
+    """Whether a label of the stable pods tells them from the canary pods. If those lack the label, a rule can still add
+    it to their alerts, unless it says "stable"."""
     if label in canary_labels:
         return canary_labels[label] != value
     return roles.read(label, value) is roles.Role.STABLE

@@ -45,9 +45,9 @@ _RANKS = {
     Kind.VERSION: 6,
     Kind.OTHER: 7,
 }
-"""The most exact kind has the lowest rank."""
+"""How exactly each kind of label names a canary. The most exact kind has the lowest rank."""
 _SHARED_KINDS = frozenset({Kind.ROUTE, Kind.HOST, Kind.VERSION})
-"""Several applications can have the same value, so it only means a canary that is active."""
+"""The kinds whose values several applications can share, so that such a value only means a canary that is active."""
 _KINDS_WITHOUT_NAMESPACE = frozenset({Kind.BACKEND, Kind.HOST, Kind.VERSION})
 _PROBE_LABELS = frozenset({"job", "exported_job"})
 
@@ -71,7 +71,8 @@ _NO_NAMES = ClusterNames()
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class CorrelationResult:
-    """``ref`` is the canary. Without a match it is ``None``, and ``reason`` and ``detail`` explain why."""
+    """The canary that an alert means, in ``ref``. Without a match that is ``None``, and ``reason`` and ``detail``
+    explain why."""
 
     ref: CanaryRef | None
     reason: Reason | None
@@ -89,21 +90,22 @@ class CorrelationResult:
     names_nothing: bool = False
     """No label names an object, except a namespace."""
     names_pods: bool = False
-    """Like ``is_exact``, but by more than the name of the canary, which a rule can also add as a constant."""
+    """A label means the canary pods by more than the name of the canary, which a rule can also add as a constant. This
+    is stricter than ``is_exact``."""
     is_about_application: bool = False
     """The alert names the application, and nothing in it fits only the canary."""
     exactness: Exactness = dataclasses.field(default=Exactness.NONE, compare=False)
-    """Of the label that has decided between the canary and its stable version."""
+    """The exactness of the label that has decided between the canary and its stable version."""
     other_rollback: OtherRollback | None = None
     """With ``names_nothing``: the alert can also be about another canary, which was just rolled back."""
     other_owner: str = ""
     """With ``names_nothing``: why the alert can also be another team's."""
     unread_route: RouteRef | None = None
-    """With ROUTE_UNREADABLE."""
+    """With ROUTE_UNREADABLE: the route object that cannot be read."""
     names: tuple[Reference, ...] = dataclasses.field(default=(), compare=False)
     """With UNMATCHED: the labels that name what the alert is about, and not who has reported it."""
     named_canaries: frozenset[CanaryRef] = dataclasses.field(default=frozenset(), compare=False)
-    """With UNMATCHED: those that have an object with one of the ``names``."""
+    """With UNMATCHED: the canaries that have an object with one of the ``names``."""
 
     def as_evidence(self, *, is_current: bool = False) -> AlertEvidence:
         return AlertEvidence(
@@ -137,7 +139,7 @@ class CanaryIndex:
         self._identities: dict[CanaryRef, CanaryIdentity] = {}
         self._by_name: dict[tuple[Kind, str], dict[CanaryRef, Side]] = {}
         self._active: dict[str, set[CanaryRef]] = {}
-        """By namespace. The empty name has all of them."""
+        """The canaries under analysis, by namespace. The empty name has all of them."""
 
     def put(self, identity: CanaryIdentity) -> None:
         """Adds or replaces one canary."""
@@ -201,6 +203,7 @@ class CanaryIndex:
         namespace = subject.namespace
         hits = [_Hit(one, self._look_up(one, find_by_route_host, cluster)) for one in subject.references]
         hits = [hit for hit in hits if hit.sides or not self._is_role(hit.reference, cluster)]
+
         is_about_canary = self.fallback is DefaultMode.AUTO and is_canary_alert(labels)
         # Without a namespace, a name can belong to a copy of the application that has no canary.
         unplaced = {
@@ -208,11 +211,13 @@ class CanaryIndex:
             for one in filter(_lacks_namespace, subject.references)
             if not is_about_canary or (one.kind in {Kind.CANARY, Kind.WORKLOAD} and one.label not in selected)
         }
+
         result = self._select(subject, hits, cluster=cluster, unplaced=unplaced, selected=selected)
         if result is not None and result.ref is not None and selected:
             # The labels of the alert outrank those of its expression.
             own = [hit for hit in hits if hit.reference.label not in map(normalise_label, selected)]
             result = _check_no_other(self._identities[result.ref], own, _RANKS[Kind.HOST], cluster) or result
+
         result = result or self._explain_no_match(subject, hits)
         if result.reason is Reason.UNMATCHED and namespace and self._watched and namespace not in self._watched:
             result = unmatched(
@@ -223,7 +228,8 @@ class CanaryIndex:
         return dataclasses.replace(result, namespace=namespace)
 
     def _is_role(self, reference: Reference, cluster: ClusterNames) -> bool:
-        """A Deployment can have the name ``preview``, and ``job="canary"`` can be a synthetic probe."""
+        """Whether a label has a word for a role, and no name. A Deployment can have the name ``preview``, and
+        ``job="canary"`` can be a synthetic probe."""
         label = reference.label
         value = reference.value
         namespace = reference.namespace
@@ -242,29 +248,35 @@ class CanaryIndex:
             return dict.fromkeys(self._list_namesakes(CanaryRef(namespace, name)), Side.CANARY)
         if kind is Kind.BACKEND and traefik_ingresses.is_name(reference.value):
             return self._look_up_ingress_backend(reference, cluster)
+
         found = self._find(SAME_NAMES.get(kind, kind), namespace, name)
         if kind is Kind.APPLICATION:
             found = {ref: Side.BOTH if side is Side.STABLE_OR_BOTH else side for ref, side in found.items()}
+
         if kind is Kind.HOST:
             short = name.partition(".")[0]
             by_service = self._find(Kind.SERVICE, namespace, short).items()
             found |= {ref: side for ref, side in by_service if name in self._identities[ref].service_hosts(short)}
             routed = (ref for ref in by_host(name) if namespace in _namespaces(self._identities[ref]))
             return found | {ref: Side.BOTH for ref in routed if found.get(ref) is not Side.CANARY}
+
         if reference.position is not None:
             route_kind, rule, place = reference.position
             backend = cluster.route_backend(RouteRef(route_kind, namespace, name), rule, place)
             return self._find(Kind.SERVICE, *backend) if backend is not None else {}
+
         if kind is Kind.ROUTE:
             # ingress-nginx counts the requests of a canary for the main Ingress, which names the stable Service.
             services = cluster.route_services(namespace, name) or [(namespace, name)]
             return {ref: Side.BOTH for service in services for ref in self._find(Kind.SERVICE, *service)}
+
         if kind is not Kind.VERSION and Side.CANARY in found.values():
             return {ref: side for ref, side in found.items() if side is Side.CANARY}
         return found
 
     def _list_namesakes(self, ref: CanaryRef) -> list[CanaryRef]:
-        """The name of a service can also be that of the route object of another one."""
+        """The canary ``ref``, and the active ones of its namespace that also have its name. The name of a service can
+        also be that of the route object of another one."""
         named = self._by_name[Kind.CANARY, ref.name]
         return [ref, *(other for other in named if other.namespace == ref.namespace and self._identities[other].active)]
 
@@ -289,12 +301,16 @@ class CanaryIndex:
         unplaced: Collection[str],
         selected: Collection[str],
     ) -> CorrelationResult | None:
-        """``None`` if no label selects a canary. The ``unplaced`` labels only choose among the results of others."""
+        """Selects the canary by the most exact labels. Returns ``None`` if no label selects one.
+
+        The ``unplaced`` labels only choose among the results of others.
+        """
         find_clue = functools.partial(self._find_clue, subject=subject, hits=hits, selected=selected)
         votes = [(hit.reference, refs) for hit in hits if (refs := set(self._list_meant(hit, find_clue)))]
         deciding = [(one, refs) for one, refs in votes if not (one.label in unplaced and _lacks_namespace(one))]
         if not deciding:
             return None
+
         rank = min(_RANKS[one.kind] for one, _ in deciding)
         best = [one for one, _ in deciding if _RANKS[one.kind] == rank]
         found = set[CanaryRef]().union(*(refs for one, refs in deciding if one in best))
@@ -302,6 +318,7 @@ class CanaryIndex:
         # If no other label chooses, a name means the active canary that has it as its own.
         named = found & {CanaryRef(one.namespace, one.name) for one in best if one.kind is Kind.CANARY}
         found = {ref for ref in named if self._identities[ref].active} or found
+
         description = ", ".join(map(str, best))
         if best[0].kind is Kind.VERSION and not best[0].pod_hash:  # applications share version numbers
             # A word for a role points to another application only if pods have it.
@@ -313,8 +330,10 @@ class CanaryIndex:
             found, foreign = self.keep_own_pods(found, dataclasses.replace(subject, own_labels=roles))
             if not found:
                 return foreign_pods(foreign)
+
         if len(found) > 1:
             return None if len(deciding) < len(votes) else choose(found, description)
+
         identity = self._identities[found.pop()]
         if best[0].kind is Kind.CANARY and best[0].namespace:
             description += f" in namespace {best[0].namespace}"
@@ -366,13 +385,14 @@ class CanaryIndex:
     def check_pod_labels(
         self, identity: CanaryIdentity, subject: Subject, *, selected: Collection[str]
     ) -> CorrelationResult | None:
-        """The labels that name no object must not mean the stable pods."""
+        """Returns a refusal if the labels that name no object mean the stable pods, and otherwise ``None``."""
         clue = _sides.decide(_sides.read_values(identity, subject, self.reader, selected))
         return _check_side(identity, (), clue)
 
     def _explain_no_match(self, subject: Subject, hits: Sequence[_Hit]) -> CorrelationResult:
         if subject.refusal:
             return unmatched(subject.refusal)
+
         named = sorted((hit for hit in hits if hit.reference.identifies), key=lambda hit: _RANKS[hit.reference.kind])
         for hit in named:
             one = hit.reference
@@ -386,6 +406,7 @@ class CanaryIndex:
                 return unmatched(f"{one}: no canary of that name in namespace {one.namespace}")
             if one.kind is Kind.WORKLOAD and one.namespace:
                 return unmatched(f"{one}: no canary in namespace {one.namespace} targets it")
+
         if self.fallback is DefaultMode.SINGLE_ACTIVE and subject.namespace and self.active(subject.namespace):
             fitting, foreign = self.keep_own_pods(self.active(subject.namespace), subject)
             if not fitting:
@@ -394,6 +415,7 @@ class CanaryIndex:
             if result.ref is None:
                 return result
             return _check_side(self._identities[result.ref], hits, self._find_clue(result.ref, subject, hits)) or result
+
         detail = "no label names a canary, its workload, its version or its host"
         if idle := next((hit for hit in named if hit.sides and hit.sides.keys().isdisjoint(self.active())), None):
             detail = f"{idle.reference}: its canary is not under analysis"
@@ -405,7 +427,8 @@ class CanaryIndex:
 
 
 def _add_names(result: CorrelationResult, hits: Sequence[_Hit]) -> CorrelationResult:
-    """Applications share version numbers and hosts, so these do not say whose alert it is."""
+    """Adds what an unmatched alert names to its result. Applications share version numbers and hosts, so these do not
+    say whose alert it is."""
     named = [hit for hit in hits if hit.reference.identifies and hit.reference.excludes]
     named = [hit for hit in named if hit.reference.kind not in {Kind.VERSION, Kind.HOST}]
     canaries = frozenset(*hit.sides for hit in named)
@@ -413,7 +436,8 @@ def _add_names(result: CorrelationResult, hits: Sequence[_Hit]) -> CorrelationRe
 
 
 def _check_side(identity: CanaryIdentity, hits: Sequence[_Hit], clue: Clue | None) -> CorrelationResult | None:
-    """The alert must not mean other pods of this release than those of the canary."""
+    """Returns a refusal if the alert means other pods of this release than those of the canary, and otherwise
+    ``None``."""
     ref = identity.ref
     running = (identity.pod_hash, identity.stable_pod_hash)
     for hit in hits:
@@ -428,10 +452,12 @@ def _check_side(identity: CanaryIdentity, hits: Sequence[_Hit], clue: Clue | Non
 def _check_no_other(
     identity: CanaryIdentity, hits: Sequence[_Hit], rank: int, cluster: ClusterNames
 ) -> CorrelationResult | None:
-    """No label that is more exact than ``rank`` may name another application."""
+    """Returns a refusal if a label that is more exact than ``rank`` names another application, and otherwise
+    ``None``."""
     own = [hit.reference for hit in hits if hit.sides.get(identity.ref) is Side.CANARY and hit.reference.identifies]
     if any(one.kind is not Kind.VERSION or one.pod_hash for one in own):
         return None
+
     for hit in hits:
         one = hit.reference
         is_comparable = one.identifies and one.excludes and one.namespace in _namespaces(identity)
@@ -439,6 +465,7 @@ def _check_no_other(
             continue
         if one.kind is Kind.WORKLOAD and not hit.sides and (one.label, one.value) in identity.pod_labels:
             continue  # a label of its pods, such as deployment="green"
+
         if one.kind is Kind.ROUTE:
             is_other = bool(cluster.route_services(identity.namespace, one.name))
         else:

@@ -10,7 +10,7 @@ from daemon.monitoring.promql.syntax import Aggregation, Binary, Call, Expressio
 
 
 def find(labels: Mapping[str, str], expression: Expression, matches: Callable[[LabelMatcher, str], bool]) -> set[str]:
-    """Those of ``labels`` whose value the expression cannot return."""
+    """The names of the ``labels`` whose value the expression cannot return."""
 
     def list_excluded(selector: Selector) -> set[str]:
         compared = (matcher for matcher in selector.matchers if matcher.label in labels)

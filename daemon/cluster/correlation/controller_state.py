@@ -21,15 +21,16 @@ _STATE_WORD = re.compile(
     r"flagger|rollout_|argo|analysis_run|experiment_|gotk_|customresource|gate_closed|start_time|_created"
 )
 _METADATA_METRIC = re.compile(r"kube_\w+_(?:labels|annotations)")
-"""Rules join these to add the name of a team."""
+"""Matches the metrics that rules join only to add the name of a team."""
 _CONTROLLER_JOB = re.compile(r"(?:.*/)?(?:flagger|argo-rollouts)(?:-metrics)?")
 _PHASE_LABELS = ("phase", "health_status")
 _FAILURES = frozenset({"Degraded", "Timeout", "Failed"})
-"""``Error`` is not among them, because it means that a measurement was not possible (invariant 8)."""
+"""The phases in which a controller reports a failure. ``Error`` is not among them, because it means that a measurement
+was not possible (invariant 8)."""
 
 
 def is_possible(labels: Mapping[str, str], generator_url: str) -> bool:
-    """Spares other alerts the parser."""
+    """Whether an alert can be about the state of a controller. This quick test spares other alerts the parser."""
     return bool(_STATE_WORD.search(labels.get("job", "")) or _STATE_WORD.search(generator_url))
 
 
@@ -47,7 +48,8 @@ def find_source(labels: Mapping[str, str], expression: Expression | None) -> str
 
 
 def _reports_failure(labels: Mapping[str, str], expression: Expression | None) -> bool:
-    """If the rule drops the label with the phase, its matchers show which phases it can be."""
+    """Whether the alert fires only for phases of failure. If the rule drops the label with the phase, its matchers show
+    which phases it can be."""
     phases = {labels[label] for label in _PHASE_LABELS if label in labels}
     if not phases and expression is not None:
         phases = set(_list_selected_phases(expression))
@@ -65,5 +67,6 @@ def _list_selected_phases(expression: Expression) -> Iterator[str]:
 
 
 def _is_state(metric: str) -> bool:
-    """The name of a recording rule is LEVEL:METRIC:OPERATION."""
+    """Whether a metric has the state of a controller, also inside the name of a recording rule:
+    LEVEL:METRIC:OPERATION."""
     return any(map(_STATE_METRIC.fullmatch, metric.split(":")))

@@ -10,7 +10,7 @@ from daemon.util.parsing import formats
 _LOOKBACK_SECONDS = 300.0
 """For this time, Prometheus returns the last sample of a series."""
 _RECORDED_WINDOW = re.compile(r"(\d{1,6})([smhd])$")
-"""By convention, the name of a recording rule ends with its window: ``job:errors:rate5m``."""
+"""Matches the window with which the name of a recording rule ends by convention: ``job:errors:rate5m``."""
 _UNIT_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 LATE_SECONDS = 300.0
 """For this time after the last failed request, a rule with a longer window or with ``for`` can begin to fire."""
@@ -19,7 +19,8 @@ _UNKNOWN = float("inf")
 
 
 def read_stated(alert: Alert) -> float:
-    """The seconds that the alert's rule states. 0 if it states none, or more than a window can be."""
+    """The window that the alert's rule states in an annotation, in seconds. 0 if it states none, or more than a window
+    can be."""
     seconds = formats.duration_or_default(alert.annotations.get(WINDOW_ANNOTATION, ""), 0.0)
     return seconds if seconds <= _MAX_STATED_SECONDS else 0.0
 

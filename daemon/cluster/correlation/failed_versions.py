@@ -26,7 +26,8 @@ from daemon.monitoring.promql.syntax import (
 from daemon.traffic.routing.backends import base_name
 
 _MAX_DELAY = datetime.timedelta(hours=1)
-"""From a rollback to the start of an alert about it. Later, another application can have that version number."""
+"""The longest time from a rollback to the start of an alert about it. Later, another application can have that version
+number."""
 _OWN_NAMES = frozenset({Kind.CANARY, Kind.WORKLOAD, Kind.POD, Kind.SERVICE, Kind.APPLICATION})
 
 
@@ -44,6 +45,7 @@ def find_rollback(
     present = set(map(without_prefix, identity.versions | identity.stable_versions))
     expression = _read_valid_expression(alert)
     began_at = alert.began_at if isinstance(alert, Alert) else alert.starts_at
+
     for record in rollbacks:
         failed = list_versions(record, revisions) - present
         times = record.timeline

@@ -13,9 +13,9 @@ from daemon.util.parsing.text import truncate_line
 
 REASONS = frozenset({Reason.UNMATCHED, Reason.AMBIGUOUS})
 MAX_CANDIDATES = 20
-"""Each candidate needs a write."""
+"""The most canaries that record one missed alert. Each candidate needs a write."""
 MAX_ALERTS = 10
-"""In one record."""
+"""The most missed alerts in one record."""
 
 
 def build(
@@ -36,7 +36,7 @@ def build(
 
 
 def merge(known: Iterable[MissedAlert], reported: Iterable[MissedAlert]) -> tuple[MissedAlert, ...]:
-    """A repetition changes nothing, so it needs no write.
+    """Adds the ``reported`` alerts to the ``known`` ones. A repetition changes nothing, so it needs no write.
 
     Ambiguous alerts have priority, because their entry prevents a later match with the last remaining candidate.
     """
@@ -87,6 +87,6 @@ def _list_unresolved(record: CanaryRevision) -> tuple[MissedAlert, ...]:
 
 
 def notice_key(record: CanaryRevision, missed: MissedAlert) -> str:
-    """All alerts of one rule share a notice."""
+    """The key of the notice about a missed alert. All alerts of one rule share a notice."""
     kind = "missed-alert-suppressed" if missed.is_suppressed else "missed-alert"  # the end of a silence can need a page
     return f"{kind}-{record.attempt}-{hashlib.sha256(missed.alertname.encode()).hexdigest()[:6]}"

@@ -13,7 +13,7 @@ from daemon.cluster.correlation.alert_labels import LabelReader, Subject, normal
 from daemon.cluster.correlation.canary_identity import CanaryIdentity
 
 _COPY_PREFIX = re.compile(r"^(?:exported_|dst_|(?:k8s_pod_|pod_)?labels?_)")
-"""With these, Prometheus, Linkerd, OpenTelemetry and kube-state-metrics copy a label of a pod."""
+"""Matches the prefixes with which Prometheus, Linkerd, OpenTelemetry and kube-state-metrics copy a label of a pod."""
 
 
 def name_on_pod(label: str) -> str:

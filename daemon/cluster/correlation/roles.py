@@ -16,9 +16,9 @@ _NOT_ABOUT_PODS = re.compile(
     r"__name__|alertname|severity|istio_io_rev|(?:source|src|client|prometheus)(?:_.*)?"
     r"|(?:.*_)?(?:cluster|namespace|ns|region|zone|site|datacenter|dc)(?:_name|_id)?"
 )
-"""These describe the rule, a caller or a place."""
+"""Matches the labels that describe the rule, a caller or a place, and never the pods."""
 _AMBIENT = re.compile(r"(?:.*_)?(?:env|environment|stage|team|squad|owner|oncall|pager|priority|tenant)(?:_name)?")
-"""Rules and Prometheus add these, whether or not the pods have them."""
+"""Matches the labels that rules and Prometheus add, whether or not the pods have them."""
 _OWNER = re.compile(r"(?:.*_)?(?:team|squad|owner)")
 _DEPENDENCY = re.compile(r"(?:.*_)?(?:db|database|datasource|pool|shard|replica|cache|queue|provider|node)(?:_.*)?")
 _FOR_ROLES = re.compile(
@@ -28,7 +28,8 @@ _FOR_ROLES = re.compile(
 
 
 def read(label: str, value: str) -> Role | None:
-    """``slot="primary"`` is a role. ``cluster="stable"`` and ``database="primary"`` are not."""
+    """The role that a label names, or ``None``. ``slot="primary"`` is a role. ``cluster="stable"`` and
+    ``database="primary"`` are not."""
     word = value.lower()
     if word not in WORDS or not can_describe_pods(label) or _DEPENDENCY.fullmatch(label):
         return None
@@ -53,5 +54,6 @@ def is_label_for_roles(label: str) -> bool:
 
 
 def is_clear(word: str) -> bool:
-    """A rotation or a connection can be ``primary`` too."""
+    """Whether the word is ``canary`` or ``stable``. The other words are less clear: a rotation or a connection can be
+    ``primary`` too."""
     return word.lower() in _CLEAR_WORDS

@@ -61,7 +61,8 @@ def recall_version(workload: Workload, records: Collection[CanaryRevision], labe
         return dataclasses.replace(workload, images=record.images)
 
     def explains_name(record: CanaryRevision) -> bool:
-        """The name of an image without a tag is the beginning of its digest."""
+        """Whether the record's version is named after its images or the labels. The name of an image without a tag is
+        the beginning of its digest."""
         names = workload_versions(with_images_of(record), labels)
         return bool(record.version) and any(name.startswith(record.version) for name in names)
 
@@ -136,6 +137,7 @@ def find_other_version(
     tags = [_tag_without_digest(image) for image in workload.images]
     if others is None and not is_labelled and (not tags or any(tag in UNKNOWN_VALUES for tag in tags)):
         return ""
+
     running = possible_versions(canary, workload, labels)
     comparable = {without_prefix(version) for version in running}
     is_of_caller = is_reported_by_caller(alert.labels) and "destination_version" in alert.labels
@@ -152,7 +154,7 @@ def find_other_version(
 
 
 def describe_revision(version: str, revision: str) -> str:
-    """``version v4 (revision 5f6d)``, or ``revision 5f6d`` if the version is unknown."""
+    """Names a revision for people: ``version v4 (revision 5f6d)``, or ``revision 5f6d`` if the version is unknown."""
     named = f"revision {revision or '?'}"
     return f"version {version} ({named})" if version else named
 
@@ -162,5 +164,5 @@ def _tag_without_digest(image: str) -> str:
 
 
 def without_prefix(version: str) -> str:
-    """``v4.0.0`` and ``4.0.0`` are the same version."""
+    """Removes the ``v`` before a number, because ``v4.0.0`` and ``4.0.0`` are the same version."""
     return version[1:] if version[:1] == "v" and version[1:2].isdigit() else version

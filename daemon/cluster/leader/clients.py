@@ -22,11 +22,11 @@ class KubernetesLeaseClient:
         self._metadata: Mapping[str, Any] = {}
 
     async def read(self) -> LeaderElectionRecord:
-        """Raises NotFound if the ``Lease`` does not exist."""
+        """Reads the ``Lease``. Raises NotFound if it does not exist."""
         return self._parse(await self._client.get(LEASES, self._namespace, self._name))
 
     async def create(self, record: LeaderElectionRecord) -> LeaderElectionRecord:
-        """Raises AlreadyExists if another replica has created it."""
+        """Creates the ``Lease``. Raises AlreadyExists if another replica has created it."""
         metadata = {
             "namespace": self._namespace,
             "name": self._name,
@@ -35,7 +35,8 @@ class KubernetesLeaseClient:
         return self._parse(await self._client.create(DAEMON, LEASES, self._namespace, _write(metadata, record)))
 
     async def replace(self, record: LeaderElectionRecord) -> LeaderElectionRecord:
-        """Raises Conflict if the resource version has changed, and NotFound if the ``Lease`` was deleted."""
+        """Replaces the ``Lease``. Raises Conflict if the resource version has changed, and NotFound if the ``Lease``
+        was deleted."""
         # The metadata contains the uid. Without it the API server would create a deleted Lease again.
         metadata = {
             **self._metadata,
@@ -58,7 +59,7 @@ class KubernetesLeaseClient:
 
 @object_parser("Lease")
 def read_lease(document: Mapping[str, Any]) -> LeaderElectionRecord:
-    """Invalid fields of ``spec`` count as absent.
+    """Parses a ``Lease``. Invalid fields of ``spec`` count as absent.
 
     Raises Unavailable without a resource version, because such a response does not come from an API server.
     """

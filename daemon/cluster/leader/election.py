@@ -42,7 +42,7 @@ class LeaderEvent(enum.StrEnum):
     TAKEOVER = "takeover"
     """Another replica holds the lease now."""
     FAILING = "failing"
-    """Reported once for each type of error until a request succeeds."""
+    """A request for the lease has failed. This is reported once for each type of error until a request succeeds."""
     WORK_FAILED = "work-failed"
 
 
@@ -67,7 +67,7 @@ class LeaseClaim:
         self._random_source = random_source
         self._lease: LeaderElectionRecord | None = None
         self._holder: str | None = None
-        """``None`` until a lease was observed."""
+        """The holder in the latest observation. ``None`` until a lease was observed."""
         self._observed_at = 0.0
         self._held_for = 0.0
         """Seconds after ``_observed_at`` that belong to the holder."""
@@ -78,7 +78,7 @@ class LeaseClaim:
 
     @property
     def holder(self) -> str:
-        """Empty if the lease has no holder, or if no lease was observed."""
+        """The replica that holds the lease. Empty if the lease has no holder, or if no lease was observed."""
         return self._holder or ""
 
     @property
@@ -91,7 +91,7 @@ class LeaseClaim:
         return self._is_available()
 
     async def acquire_or_renew(self, until: float = math.inf) -> float | None:
-        """Tries once, at most until this time of the event loop. Reports errors.
+        """Tries once to acquire or renew the lease, at most until the time ``until`` of the event loop. Reports errors.
 
         Returns the time before the successful write was sent. ``None`` if this replica does not hold the lease, or if
         that is unknown.
@@ -106,7 +106,7 @@ class LeaseClaim:
         return sent_at
 
     async def release(self) -> None:
-        """Tries for ``retry`` seconds. If it fails, the lease expires."""
+        """Tries for ``retry`` seconds to release the lease. If that fails, the lease expires."""
         try:
             released = await asyncio.wait_for(self._release(), self._config.retry)
         except (errors.ExternalError, TimeoutError) as error:
@@ -158,6 +158,7 @@ class LeaseClaim:
             renewed_at=now,
             resource_version="" if lease is None else lease.resource_version,
         )
+
         self._is_uncertain = True
         sent_at = _now()
         request = self._client.create(new) if lease is None else self._client.replace(new)
@@ -217,7 +218,8 @@ _STOP_FRACTION = 0.9
 """Part of the time between ``renew_deadline`` and ``duration`` in which the tasks must end."""
 
 _MIN_STOP_FRACTION = 0.5
-"""The tasks get this part of that time even if the process was suspended for longer."""
+"""The least part of the time between ``renew_deadline`` and ``duration`` that the tasks get to end, even if the process
+was suspended for longer."""
 
 
 class NotLeadingError(errors.PullbackError):
@@ -237,24 +239,25 @@ class Leadership:
 
     @property
     def until(self) -> float:
-        """End without another renewal, as time of the event loop."""
+        """When the leadership ends without another renewal, as time of the event loop."""
         return self._until
 
     def is_valid(self) -> bool:
-        """Compares the clock, so the answer is correct even directly after the process was suspended."""
+        """Whether this replica still leads. It compares the clock, so the answer is correct even directly after the
+        process was suspended."""
         return self._time() < self._until
 
     def check(self) -> None:
-        """Leader tasks call this directly before each write. Raises NotLeadingError."""
+        """Raises NotLeadingError unless this replica still leads. Leader tasks call this directly before each write."""
         if not self.is_valid():
             raise NotLeadingError("this replica does not hold the lease any more")
 
     def extend(self, until: float) -> None:
-        """Called by the elector after a renewal."""
+        """Moves the end of the leadership to ``until``. The elector calls this after a renewal."""
         self._until = until
 
     def end(self) -> None:
-        """Called by the elector when the lease is lost."""
+        """Ends the leadership at once. The elector calls this when the lease is lost."""
         self._until = -math.inf
 
 
@@ -296,7 +299,7 @@ class LeaderElector:
         return not self.is_leading and self._claim.is_expired
 
     async def run(self, run_tasks: Callable[[Leadership], Coroutine[None, None, None]]) -> None:
-        """Runs until cancelled, then releases the lease. Raises WorkDoesNotEndError."""
+        """Takes part in the election until cancelled, then releases the lease. Raises WorkDoesNotEndError."""
         try:
             while True:
                 await self._lead(await self._acquire(), run_tasks)
@@ -307,7 +310,7 @@ class LeaderElector:
             raise
 
     async def _acquire(self) -> float:
-        """Returns the time before the write was sent that acquired the lease."""
+        """Waits until this replica holds the lease. Returns the time before the write was sent that acquired it."""
         while True:
             sent_at = await self._claim.acquire_or_renew()
             if sent_at is not None and _now() < sent_at + self._config.renew_deadline:
@@ -319,6 +322,7 @@ class LeaderElector:
         began = loop.time()
         self._leadership = Leadership(loop.time, sent_at + self._config.renew_deadline)
         self._report(LeaderEvent.ACQUIRED, self._identity)
+
         work = loop.create_task(run_tasks(self._leadership), name="leader tasks")
         try:
             problem = await self._renew_until_lost(self._leadership, work)
@@ -327,6 +331,7 @@ class LeaderElector:
             failure = _describe_failure(work)
             if failure:
                 self._report(LeaderEvent.WORK_FAILED, failure)
+
         if problem:
             self._report(LeaderEvent.LOST, problem)
         elif not failure:
@@ -336,7 +341,7 @@ class LeaderElector:
             await self._back_off(_now() - began)
 
     async def _renew_until_lost(self, leadership: Leadership, work: asyncio.Task[None]) -> str:
-        """Returns why the lease was lost. Empty if the work has ended first."""
+        """Keeps renewing the lease. Returns why it was lost, or an empty text if the work has ended first."""
         renew_at = leadership.until - self._config.renew_deadline + self._claim.retry_delay()
         while True:
             await asyncio.wait({work}, timeout=max(0.0, min(renew_at, leadership.until) - _now()))
@@ -344,6 +349,7 @@ class LeaderElector:
                 return f"not renewed within {self._config.renew_deadline:g} s"
             if work.done():
                 return ""
+
             sent_at = await self._claim.acquire_or_renew(leadership.until)
             # An expired leadership stays expired: tasks have given up, and only the next one starts them again.
             if sent_at is not None and leadership.is_valid():
@@ -380,7 +386,8 @@ class LeaderElector:
 
 
 def _describe_failure(work: asyncio.Task[None]) -> str:
-    """Empty if the work was cancelled, has ended, or has noticed itself that this replica is not the leader."""
+    """The error with which the work has failed. Empty if the work was cancelled, has ended, or has noticed itself that
+    this replica is not the leader."""
     error = None if work.cancelled() else work.exception()
     return "" if error is None or isinstance(error, NotLeadingError) else repr(error)
 

@@ -13,11 +13,11 @@ from daemon.model.rollback_status import FollowUpState
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Retention:
-    """A record is deleted if it exceeds either limit."""
+    """How long records are kept. A record is deleted if it exceeds either limit."""
 
     max_age: datetime.timedelta = datetime.timedelta(days=30)
     max_records: int = 50
-    """Per canary."""
+    """The most records that are kept for one canary."""
     channels: frozenset[str] | None = None
     """The configured channels. Undelivered notices of other channels do not keep a record. ``None``: all channels."""
 
@@ -25,7 +25,7 @@ class Retention:
 def find_expired_rollbacks(
     records: Iterable[Rollback], retention: Retention, now: datetime.datetime
 ) -> tuple[Rollback, ...]:
-    """Oldest first.
+    """The rollbacks that exceed the retention and can be deleted, oldest first.
 
     The newest record of each canary is kept, because alerts of its revision are compared with it. Records that are not
     finished or still have work left are kept too.
@@ -33,6 +33,7 @@ def find_expired_rollbacks(
     by_canary: defaultdict[CanaryRef, list[Rollback]] = defaultdict(list)
     for record in records:
         by_canary[record.canary].append(record)
+
     expired = []
     for found in by_canary.values():
         newest_first = sorted(found, key=lambda one: (one.created_at, one.name), reverse=True)
@@ -59,7 +60,8 @@ def _is_done(record: Rollback, retention: Retention) -> bool:
 def find_abandoned_rollbacks(
     records: Iterable[Rollback], retention: Retention, now: datetime.datetime
 ) -> list[Rollback]:
-    """``records`` are those of a service that no longer exists, so no release will get its routes and pods back."""
+    """The rollbacks of a deleted service that can be deleted too. No release will get the routes and pods of such a
+    service back."""
     old = (one for one in records if now - (one.timeline.completed_at or one.created_at) > retention.max_age)
     return [record for record in old if _is_done(record, retention)]
 
@@ -71,7 +73,8 @@ def _is_old(newer_records: int, age: datetime.timedelta, retention: Retention) -
 def find_abandoned_revisions(
     records: Sequence[CanaryRevision], retention: Retention, now: datetime.datetime
 ) -> Sequence[CanaryRevision]:
-    """``records`` are those of a service that no longer exists. Kubernetes deletes those that have an owner."""
+    """The revisions of a deleted service that Pullback can delete, once all of them are old. Kubernetes deletes those
+    that have an owner."""
     is_old = all(now - record.began_at > retention.max_age for record in records)
     return [record for record in records if is_old and not record.has_owner]
 
@@ -79,7 +82,7 @@ def find_abandoned_revisions(
 def find_expired_revisions(
     records: Iterable[CanaryRevision], retention: Retention, now: datetime.datetime
 ) -> tuple[CanaryRevision, ...]:
-    """Oldest first.
+    """The revisions that exceed the retention and can be deleted, oldest first.
 
     The newest record, records that have not ended, and the last two promoted revisions of each canary are kept, because
     a revert restores the older one of these two.
@@ -87,6 +90,7 @@ def find_expired_revisions(
     by_canary: defaultdict[CanaryRef, list[CanaryRevision]] = defaultdict(list)
     for record in records:
         by_canary[record.canary].append(record)
+
     expired = []
     for found in by_canary.values():
         newest_first = sorted(found, key=lambda one: (one.began_at, one.name), reverse=True)

@@ -9,13 +9,14 @@ class LeaseClient(Protocol):
     """Reads and writes one ``Lease``. Raises ExternalError."""
 
     async def read(self) -> LeaderElectionRecord:
-        """Raises NotFound."""
+        """Reads the ``Lease``. Raises NotFound if it does not exist."""
         ...
 
     async def create(self, lease: LeaderElectionRecord) -> LeaderElectionRecord:
-        """Raises AlreadyExists."""
+        """Creates the ``Lease``. Raises AlreadyExists if it exists."""
         ...
 
     async def replace(self, lease: LeaderElectionRecord) -> LeaderElectionRecord:
-        """Raises Conflict or NotFound if ``lease.resource_version`` is not the current version."""
+        """Replaces the ``Lease``. Raises Conflict or NotFound if ``lease.resource_version`` is not the current
+        version."""
         ...

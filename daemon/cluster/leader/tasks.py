@@ -21,14 +21,14 @@ from daemon.util.concurrency.time_slices import iterate_in_slices
 # -- deletion of old records
 
 _MAX_DELETIONS = 100
-"""In one round, so that the API server has time for other requests."""
+"""The most records of one kind that a round deletes, so that the API server has time for other requests."""
 
 _NO_CANARY = CanaryRef("", "retention")
 """Stands for the canary in reports of errors that concern none."""
 
 
 class RetentionTask:
-    """Not a ``LeaderTask``, because it does not work for one canary."""
+    """Deletes old records in rounds. It is not a ``LeaderTask``, because it does not work for one canary."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class RetentionTask:
         """The services that had records, but no canary, in the last round."""
 
     async def run(self, leadership: Leadership) -> None:
-        """Runs until cancelled."""
+        """Deletes old records at each interval, until cancelled."""
         while True:
             try:
                 await self._remove_owners(leadership)
@@ -86,7 +86,8 @@ class RetentionTask:
         return *self._store.revisions(ref), *self._store.configuration_records(ref)
 
     async def _remove_owners(self, leadership: Leadership) -> None:
-        """Records of format 13 and before can belong to a route object. A pipeline would delete them with it."""
+        """Detaches the records of canaries whose object a pipeline can delete. Records of format 13 and before can
+        belong to a route object, and would be deleted with it."""
         refs = (canary.ref for canary in self._store.canaries() if not canary.owner_uid)
         for record in [record for ref in refs for record in self._list_records(ref) if record.has_owner]:
             leadership.check()
@@ -99,7 +100,7 @@ class RetentionTask:
     async def _delete(
         self, ref: CanaryRef, name: str, deletion: Coroutine[Any, Any, None], leadership: Leadership
     ) -> bool:
-        """Returns False if the API server does not accept more requests now."""
+        """Deletes one record. Returns False if the API server does not accept more requests now."""
         try:
             leadership.check()
         except BaseException:
@@ -119,11 +120,11 @@ class RetentionTask:
 # -- tasks for each canary
 
 _UNEXPECTED_ERROR_SECONDS = 5.0
-"""Until the next attempt after an unexpected error."""
+"""The time until the next attempt after an unexpected error."""
 _BACKOFF_INITIAL_SECONDS = 1.0
 _BACKOFF_MAX_SECONDS = 60.0
 _MIN_RETRY_SECONDS = 2.0
-"""A change of the canary can shorten the backoff, but not below this."""
+"""The shortest backoff. A change of the canary can shorten the backoff, but not below this."""
 
 
 class LeaderTask(Protocol):
@@ -146,7 +147,8 @@ class LeaderTask(Protocol):
 
 
 class LeaderTaskRunner:
-    """``run`` works while this replica is the leader. ``enqueue`` must be called for each change of a canary."""
+    """Runs the leader tasks of each canary. ``run`` works while this replica is the leader. ``enqueue`` must be called
+    for each change of a canary."""
 
     def __init__(
         self,
@@ -166,7 +168,7 @@ class LeaderTaskRunner:
         self._running: dict[tuple[str, CanaryRef], tuple[asyncio.Task[None], asyncio.Event]] = {}
 
     async def run(self, leadership: Leadership) -> None:
-        """Runs until cancelled, then ends all tasks."""
+        """Runs the leader tasks until cancelled, then ends all of them."""
         self._leadership = leadership
         try:
             # Canaries with rollbacks first. Others can need work, too: a saved value stays when its record is deleted.
@@ -232,6 +234,7 @@ class LeaderTaskRunner:
                     self._observer.reconcile_failed(ref, error)
                     await asyncio.sleep(_UNEXPECTED_ERROR_SECONDS)
                     continue
+
                 if requeue_after is not None:
                     await backoff.sleep(requeue_after, wakeup)
                 elif not wakeup.is_set():
@@ -247,7 +250,8 @@ class LeaderTaskRunner:
 
 
 async def _wait_after_failure(wakeup: asyncio.Event, seconds: float) -> None:
-    """A failed attempt can itself have changed a record. Only later changes shorten the backoff."""
+    """Waits for the backoff after a failure. The failed attempt can itself have changed a record, so only later changes
+    shorten the backoff."""
     shortest = min(seconds, _MIN_RETRY_SECONDS)
     wakeup.clear()
     await asyncio.sleep(shortest)

@@ -23,7 +23,8 @@ def has_reason(record: Rollback, *reasons: Reason) -> bool:
 
 
 def is_page_after_promotion(record: Rollback) -> bool:
-    """A rollback that has met the promotion pages with the same words, so it is the one page about its version."""
+    """Whether the record is a page about a promoted version. A rollback that has met the promotion pages with the same
+    words, so it is the one page about its version."""
     has_met_promotion = record.phase in _UNSUCCESSFUL and has_reason(record, Reason.PROMOTION_IN_PROGRESS)
     return (has_met_promotion or record.reason.startswith(Reason.ALERT_AFTER_PROMOTION)) and not record.dry_run
 
@@ -57,7 +58,10 @@ def find_open(
 
 
 def _has_followed(record: CanaryRevision, page: Rollback) -> bool:
-    """The promotion that the page is about can end after it. A new setting can have the same revision."""
+    """Whether the record was promoted after the page, and is another release.
+
+    The promotion that the page is about can end after it. A new setting can have the same revision.
+    """
     promoted_at = record.last_promoted_at
     times = (promoted_at, record.started_at) if record.revision == page.revision else (promoted_at,)
     return all(time is not None and time > page.started_at for time in times)

@@ -42,14 +42,17 @@ from daemon.traffic.routing.kinds import ROUTE_KINDS
 _ONE_DEPLOYMENT_SECONDS = 2
 """Helm and kubectl write the objects of one deployment within this time."""
 WORKLOAD_ANNOTATION = "pullback.dev/workload"
+"""On the primary route: the Deployment of the canary pods."""
 STABLE_WORKLOAD_ANNOTATION = "pullback.dev/stable-workload"
-"""On the primary route: the Deployments of the canary and stable pods."""
+"""On the primary route: the Deployment of the stable pods."""
 STAGE_DRIVER_ANNOTATION = "pullback.dev/stage-driver"
 """``"true"`` on the primary route: Pullback raises the canary through the stages of its profile."""
 
 SHARED_ROUTE = "pullback.dev/shared-route"
+"""Only in the record of a release: the name of the primary route, if that has several services."""
 SHARED_SERVICE = "pullback.dev/shared-service"
-"""Only in the record of a release: the primary route if it has several services, and the prefix of this one."""
+"""Only in the record of a release: the prefix of this service's annotations, if the primary route has several
+services."""
 
 DRILL_ANNOTATION = "pullback.dev/drill"
 """``"true"`` on the route of a test canary. It has no effect on a canary with pods."""
@@ -60,9 +63,9 @@ _RELEASE_ANNOTATIONS = (
 )  # fmt: skip
 
 MAX_DECLARING_ROUTES = 1_000
-"""Route objects that declare one canary. Each change of one of them reads all of them."""
+"""The most route objects that can declare one canary. Each change of one of them reads all of them."""
 MAX_DECLARED_BACKENDS = 100
-"""Different Services and subsets of one canary. A release usually has two."""
+"""The most different Services and subsets of one canary. A release usually has two."""
 CANARY_TOO_LARGE = (
     f"the canary and its stable version have more than {MAX_DECLARED_BACKENDS} different Services and subsets, or more "
     f"than {MAX_DECLARING_ROUTES} route objects; use separate route objects for each application"
@@ -106,7 +109,7 @@ class RouteClaim:
     is_canary_absent: bool = False
     """No rule of the object leads to the canary. Only an annotation or the record of a release names it."""
     selected_applications: frozenset[str] = frozenset()
-    """The ``application_key`` of the Deployments that its Services can select."""
+    """The ``application_key`` of the Deployments that the Services of the claim can select."""
     scope: AnnotationScope = dataclasses.field(default_factory=AnnotationScope)
 
     @property
@@ -132,6 +135,7 @@ def filter_backends(route: Route, backends: CanaryBackends | None, grants: Grant
     problem = next((reason for _, reason in sorted(refusals.items()) if reason), "")
     if not allowed:
         return None, problem
+
     owner = ownership.find_owner(route, {one.key for one in allowed}, grants)
     canary = frozenset(one for one in allowed if one.namespace == owner)
     stable = frozenset(one for one in backends.stable if one.namespace == owner and not refusals[one.key])
@@ -173,10 +177,12 @@ def expected_backends(route: Route, protected: Collection[Service]) -> CanaryBac
     if not (marked or has_detection(route)):
         return None
     used = marked or used
+
     candidates = {one for one in used if is_stable_name(one.subset or one.service)} or used
     stable = candidates.pop() if len(candidates) == 1 else None
     if stable is None or (stable.subset and not is_stable_name(stable.subset)):
         return None
+
     if stable.subset:
         canary = dataclasses.replace(stable, subset="canary")
         shared = {stable.key}
@@ -266,7 +272,7 @@ def possible_stable_services(backends: CanaryBackends) -> tuple[Service, ...]:
 
 
 def possible_subset_services(backends: CanaryBackends) -> tuple[Service, ...]:
-    """Those ``possible_stable_services`` that a canary with its own Service lacks, if only subsets name stable."""
+    """The ``possible_stable_services`` that a canary with its own Service lacks, if only subsets name stable."""
     if not all(one.subset for one in backends.stable):
         return ()
     mixed = {one.key for one in backends.stable}
@@ -274,7 +280,8 @@ def possible_subset_services(backends: CanaryBackends) -> tuple[Service, ...]:
 
 
 def find_phase(*, at_zero: bool, staged: bool, workload: Workload | None, stable: Workload | None) -> CanaryPhase:
-    """Progressing while the canary gets requests. With the stage driver, as soon as its version differs from stable."""
+    """The phase of a canary without a controller. It is Progressing while the canary gets requests, and with the stage
+    driver as soon as its version differs from stable."""
     if not at_zero:
         return CanaryPhase.PROGRESSING
     is_new = workload is not None and workload.replicas > 0 and (stable is None or is_new_version(workload, stable))
@@ -293,7 +300,8 @@ def is_probed_first(
 
 
 def is_new_version(workload: Workload, stable: Workload) -> bool:
-    """With the same images, the canary alone must have got other settings. A chart can always give it other ones."""
+    """Whether the canary's Deployment has a new version. With the same images, the canary alone must have got other
+    settings, because a chart can always give it other ones."""
     if not workload.has_images_of(stable):
         return True
     return not workload.has_checksums_of(stable) and _is_deployed_later(workload, stable)
@@ -339,7 +347,8 @@ def was_promoted(record: CanaryRevision | None, stable: Workload | None) -> bool
 
 
 def add_protection(canary: Canary, stable: Sequence[ServiceSpec], main_ingresses: Sequence[Route]) -> Canary:
-    """Protection belongs to the service (invariant 28), so a canary has it from the objects of stable."""
+    """Gives a canary the protection and the probes from the objects of stable, because protection belongs to the
+    service (invariant 28)."""
     is_protected = any(service.protected_canary for service in stable) or any(map(has_detection, main_ingresses))
     return dataclasses.replace(
         canary,
@@ -360,7 +369,7 @@ def build_canary(
     stable: Workload | None,
     phase: CanaryPhase,
 ) -> Canary:
-    """``route`` is its primary route. Without a workload it has no revision."""
+    """Builds a canary without a controller from its primary ``route``. Without a workload it has no revision."""
     return Canary(
         ref=ref,
         own_object_name=route.ref.name,
@@ -434,7 +443,8 @@ def without_canary_annotations(route: Route) -> Route:
 
 
 def without_declaration(route: Route) -> Route:
-    """Only the names of its backends then describe a canary."""
+    """The route without the annotations that name the canary and stable backends. Only the names of its backends then
+    describe a canary."""
     return _without_annotations(route, CANARY_ANNOTATION, STABLE_ANNOTATION)
 
 
@@ -519,6 +529,7 @@ def find_workload(
         for name in _workload_names(one, stable=stable):
             if name in workloads:
                 return workloads[name]
+
     if not labels:
         return None
     applications = {base_name(one.service) for one in backends} | _read_applications(labels)
@@ -529,7 +540,10 @@ def find_workload(
 
 
 def choose_workload(named: Workload, usual: Workload | None, selector: Mapping[str, str]) -> Workload:
-    """``named`` is by an annotation that can be a copy. The pods of the Service decide against another application."""
+    """Chooses between the Deployment that an annotation has ``named`` and the ``usual`` one.
+
+    The annotation can be a copy, so the pods of the Service decide if they belong to another application.
+    """
     if usual is None or not selector.items() <= usual.labels.items():
         return named
     return usual if is_other_application(usual, [named]) else named

@@ -13,7 +13,8 @@ from daemon.model.rollback import Rollback
 
 
 def find_latest(configurations: Iterable[CanaryRevision]) -> CanaryRevision | None:
-    """Records that were stored under different names of a service count their generations separately."""
+    """The latest record of the configuration. Its creation decides, because records that were stored under different
+    names of a service count their generations separately."""
     return max(configurations, key=lambda record: (record.created_at, record.generation), default=None)
 
 

@@ -26,9 +26,9 @@ class Destinations:
     workloads: Mapping[str, Workload]
     """The Deployments of the namespace, by name."""
     subsets: Mapping[Service, Mapping[str, Labels]]
-    """Only Services with a known DestinationRule."""
+    """The pod labels of each subset, by Service. It has only Services with a known DestinationRule."""
     selectors: Mapping[Service, Labels] = frozendict()
-    """Only Services that were read."""
+    """The selector of each Service that was read."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -36,9 +36,9 @@ class Reach:
     """What the requests to one backend reach."""
 
     ready: tuple[Workload, ...]
-    """The Deployments that have ready pods behind it."""
+    """The Deployments that have ready pods behind the backend."""
     doubt: str = ""
-    """The condition under which it has further ready pods."""
+    """The condition under which the backend has further ready pods."""
 
     @property
     def is_empty(self) -> bool:
@@ -66,7 +66,8 @@ def follow(state: Destinations, backend: Backend) -> Reach | None:
 
 
 def _is_empty_replica_set(canary: Canary, backend: Backend) -> bool:
-    """Without a uid, the stable pods are only an estimate from the status of the Rollout."""
+    """Whether the backend leads to the stable ReplicaSet of a Rollout, and that has no ready pod. Without a uid, the
+    stable pods are only an estimate from the status of the Rollout."""
     stable = canary.own_stable_workload
     if stable is None or stable.ready_replicas or not stable.uid:
         return False
@@ -74,19 +75,21 @@ def _is_empty_replica_set(canary: Canary, backend: Backend) -> bool:
 
 
 def follow_waking(workload: Workload, known: Workload | None) -> Workload:
-    """Only its previous version, ``known``, shows whether it starts from 0 replicas or has lost its pods."""
+    """Marks a workload that starts from 0 replicas. Only its previous version, ``known``, shows whether it does, or has
+    lost its pods."""
     was_off = known is not None and (known.is_waking or not known.replicas)
     return dataclasses.replace(workload, is_waking=True) if was_off and not workload.ready_replicas else workload
 
 
 def _lacks_label(workload: Workload, selector: Labels) -> bool:
-    """Kubernetes and meshes add only the hash of the template, and labels with their own prefix."""
+    """Whether it is certain that the pods lack a label of the selector. Kubernetes and meshes add only the hash of the
+    template, and labels with their own prefix."""
     plain = (name for name in selector if "/" not in name.removeprefix("app.kubernetes.io/"))
     return not workload.earlier_pods and any(name not in {*workload.labels, "pod-template-hash"} for name in plain)
 
 
 def _selects_ready_pod(labels: set[tuple[str, str]], workload: Workload) -> bool | None:
-    """``None`` if that is unknown."""
+    """Whether the labels select a ready pod of the workload. ``None`` if that is unknown."""
     has_only_earlier_pods = 0 < workload.ready_replicas <= workload.earlier_pods
     templates = [workload.selector, *workload.earlier_labels, *([] if has_only_earlier_pods else [workload.labels])]
     if any(labels <= one.items() for one in templates):
@@ -99,7 +102,8 @@ def _selects_ready_pod(labels: set[tuple[str, str]], workload: Workload) -> bool
 
 
 def keep_earlier_labels(workload: Workload, known: Workload | None) -> Workload:
-    """A Deployment shows only its current template. ``known`` is its previous version."""
+    """Adds the labels of earlier pods from ``known``, the previous version of the workload. A Deployment shows only its
+    current template."""
     if known is None or not workload.earlier_pods or (known.earlier_pods and not known.earlier_labels):
         return workload
     labels = known.earlier_labels
@@ -227,15 +231,18 @@ def _find_candidates(state: Destinations, backend: Backend) -> list[Workload] | 
     role = role_of(backend, state.canary.backends)
     if role is Role.OTHER:
         return None
+
     subsets = state.subsets.get(backend.key) if backend.subset else None
     if subsets is not None and backend.subset not in subsets:
         return []
     if canary.ready_pod_count is not None:
         return None  # the controller runs the pods itself, and a Deployment holds at most their template
+
     name = canary.workload if role is Role.CANARY else canary.stable_workload
     is_deleted = role is Role.CANARY and not canary.has_controller and bool(canary.revision)
     if name not in state.workloads and not is_deleted:
         return None
+
     labels = _selected_labels(state, backend)
     names = (canary.workload, canary.stable_workload) if labels and (subsets or not backend.subset) else (name,)
 

@@ -15,7 +15,7 @@ from daemon.model.service import ServiceSpec
 _MOVING_TAG = re.compile(
     r"|(.*-)?(latest|SNAPSHOT)|main|master|trunk|dev(elop)?|staging|prod(uction)?|stable|edge|nightly"
 )
-"""No tag, or the name of a branch, an environment or a channel."""
+"""Matches a tag that each build moves: no tag, or the name of a branch, an environment or a channel."""
 
 
 def mark(
@@ -24,7 +24,10 @@ def mark(
     deployments: Mapping[str, Workload],
     services: Mapping[str, ServiceSpec],
 ) -> Canary:
-    """``workloads`` are those of the canary and of stable. The other two arguments are of their namespace."""
+    """The canary with the current values of ``shared_image`` and ``referenced_pods``.
+
+    ``workloads`` are those of the canary and of stable. The other two arguments are of their namespace.
+    """
     found = _find_shared_image(canary, *workloads), _count_referenced_pods(canary, deployments, services)
     if found == (canary.shared_image, canary.referenced_pods):
         return canary
@@ -54,7 +57,11 @@ def _find_shared_image(canary: Canary, workload: Workload | None, stable: Worklo
 def _count_referenced_pods(
     canary: Canary, deployments: Mapping[str, Workload], services: Mapping[str, ServiceSpec]
 ) -> int:
-    """A Rollout counts its own pods. Without the permission to read Services, any of them can select the others."""
+    """The ready pods of the Deployment of a ``workloadRef``, if a Service selects them.
+
+    A Rollout counts its own pods. Without the permission to read Services, any Service can select those of the
+    Deployment.
+    """
     is_referenced = canary.pod_count is not None and canary.own_workload is None
     deployment = deployments.get(canary.workload) if is_referenced else None
     if deployment is None:

@@ -22,9 +22,9 @@ from daemon.model.rollback import Rollback
 from daemon.model.weights import FULL_PERCENT
 
 _START = datetime.timedelta(seconds=1)
-"""The API server cuts the start of a freeze to seconds."""
+"""The precision of the start of a freeze, which the API server cuts to seconds."""
 _PROMPT = 2 * _START
-"""Within this time, the routes still count as those of its start."""
+"""For this time after a freeze has begun, the routes still count as those of its start."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,17 +38,18 @@ class FreezeFacts:
 
     @property
     def version(self) -> str:
-        """The deployed one. A controller names the version of a workload that Pullback does not read."""
+        """The deployed version. A controller names the version of a workload that Pullback does not read."""
         return _name_version(self.workload) or self.canary.revision
 
     @property
     def configs(self) -> str:
-        """What the controller's release has beside that version. Argo Rollouts releases each pod template anew."""
+        """What the controller's release has beside ``version``. Argo Rollouts releases each pod template anew."""
         return self.canary.revision if self.canary.progress is not None else self.canary.config_hash
 
     @property
     def stable_version(self) -> str:
-        """Flagger names the ConfigMaps and Secrets of stable only between a promotion and the next release."""
+        """The name of the stable version. Flagger names the ConfigMaps and Secrets of stable only between a promotion
+        and the next release."""
         canary = self.canary
         known = self.share.stable
         if not canary.has_controller:
@@ -75,7 +76,7 @@ class FreezeFacts:
 
 
 def _name_version(workload: Workload | None) -> str:
-    """A restart or a label makes no new version (invariant 24)."""
+    """A hash that names the version of a workload. A restart or a label makes no new version (invariant 24)."""
     if workload is None:
         return ""
     return hashlib.sha256(repr((workload.all_images, workload.content_hash)).encode()).hexdigest()[:16]
@@ -139,7 +140,7 @@ def _find_allowed(facts: FreezeFacts) -> Share | None:
 
 
 def _is_deployed_in_freeze(facts: FreezeFacts) -> bool:
-    """Both times are from the API server."""
+    """Whether the pod template was written after the freeze began. Both times are from the API server."""
     deployed_at = facts.workload.template_changed_at if facts.workload is not None else None
     since = facts.freeze.since
     return deployed_at is not None and since is not None and deployed_at > since
@@ -150,7 +151,10 @@ def _has_stable_changed(facts: FreezeFacts) -> bool:
 
 
 def _may_stable_change(facts: FreezeFacts) -> bool:
-    """Stable is also free to be a new service's first version, and to take over from a canary that had all users."""
+    """Whether the freeze allows the change of stable, as after a revert or a passage.
+
+    Stable is also free to be a new service's first version, and to take over from a canary that had all users.
+    """
     share = facts.share
     passage = facts.passage
     reverted = facts.workload if facts.canary.has_controller else facts.stable
@@ -166,7 +170,7 @@ def _may_stable_change(facts: FreezeFacts) -> bool:
 
 
 def let_through(canary: Canary, state: CanaryFreeze, by: str, reason: str) -> Passage:
-    """For the deployed version. If none waits, it is for the next one."""
+    """Builds the passage for the deployed version. If none waits, the passage is for the next one."""
     return Passage(
         by, reason, state.version if state.waits else "", last_step=_name_last_step(canary), stable=state.stable
     )
@@ -175,14 +179,19 @@ def let_through(canary: Canary, state: CanaryFreeze, by: str, reason: str) -> Pa
 def plan_first_share(
     facts: FreezeFacts, now: datetime.datetime | None, *, weight: float, rules: Mapping[str, float]
 ) -> Share:
-    """``weight`` and ``rules`` are what the routes give the canary ``now``. Without that, the freeze has just begun."""
+    """Finds the share that a canary had when the freeze began.
+
+    ``weight`` and ``rules`` are what the routes give the canary ``now``. If ``now`` is None, the freeze has just begun.
+    """
     workload = facts.workload
     since = facts.freeze.since
     share = Share(facts.stable_version, facts.version, facts.configs)
+
     has_pods = workload is None or (workload.can_serve and not 0 < workload.earlier_pods >= workload.ready_replicas)
     is_replaced = facts.canary.has_controller and facts.is_unnoticed
     if not has_pods or is_replaced or _is_deployed_in_freeze(facts):
         return share
+
     if now is not None and since is not None and now - since > _PROMPT:
         record = revisions.find_current(facts.revisions, facts.canary)
         earlier = [entry.weight for entry in (record.weights if record else ()) if entry.since <= since + _START]
@@ -192,6 +201,7 @@ def plan_first_share(
         kept = {FULL_PERCENT} - {weight}
         weight = min(weight, earlier[-1])
         rules = {name: percent if percent in kept else min(percent, weight) for name, percent in rules.items()}
+
     return msgspec.structs.replace(share, has_users=any((weight, *rules.values())), weight=weight, rules=dict(rules))
 
 
@@ -210,12 +220,14 @@ def plan_passage(facts: FreezeFacts) -> Passage | None:
     # The controller forgets a full promotion with its end, which must not look like a broken freeze.
     if is_unstoppable or (canary.is_releasing and _skips_analysis(facts) and not _is_let_through(facts)):
         return Passage(version=facts.version, configs=facts.configs)
+
     if passage is None:
         return None
     if not passage.version and _waits(facts):
         return msgspec.structs.replace(passage, version=facts.version, last_step=_name_last_step(canary))
     if not passage.version and passage.stable and facts.stable_version not in {"", passage.stable}:
         return msgspec.structs.replace(passage, version=facts.stable_version)
+
     # Flagger reads the ConfigMaps before each step, so only a later step shows which of them the person has meant.
     has_stepped = not passage.last_step or passage.last_step != _name_last_step(canary)
     is_noticed = has_stepped and canary.is_releasing and not facts.is_unnoticed
@@ -225,5 +237,5 @@ def plan_passage(facts: FreezeFacts) -> Passage | None:
 
 
 def _name_last_step(canary: Canary) -> str:
-    """Empty without Flagger."""
+    """Names where Flagger is in the release, so that a later step can be noticed. Empty without Flagger."""
     return f"{canary.checksum} {canary.phase} {canary.status_weight}" if canary.checksum else ""

@@ -53,7 +53,8 @@ class Present(NamedTuple):
 
 
 def list_old[Record: summaries.Release](records: Collection[Record], now: datetime.datetime) -> list[Record]:
-    """A record that is old among some records of a service is also old among all of them."""
+    """The records that a report can omit. A record that is old among some records of a service is also old among all of
+    them."""
     starts = sorted(record.began_at for record in records if record.phase is RevisionPhase.PROMOTED)
     if len(starts) < summaries.KEPT_PROMOTIONS:
         return []
@@ -79,7 +80,10 @@ def are_needed(old: Collection[OldRelease], present: Present, labels: LabelNames
 
 
 def _list_names(present: Present, last_start: datetime.datetime) -> set[str]:
-    """The first later release has always replaced an old version. That alone is no return."""
+    """The revisions and templates that the present of a service names.
+
+    The first later release has always replaced an old version. That alone is no return, so that version is left out.
+    """
     later = (record for record in present.revisions if record.began_at > last_start)
     first = min(later, key=lambda record: record.began_at, default=None)
     replaced = {record.stable_template for record in present.revisions} - {first and first.stable_template}
@@ -99,7 +103,8 @@ def _list_images(present: Present) -> set[tuple[str, ...]]:
 
 
 def _reads_its_release(rollback: Rollback) -> bool:
-    """Any other rollback has stored all that a report says about it."""
+    """Whether a report on the rollback needs the record of its release. Any other rollback has stored all that a report
+    says about it."""
     return is_page_after_promotion(rollback) or not (rollback.is_finished and rollback.is_accepted)
 
 
@@ -108,7 +113,8 @@ def _find_last_digests(records: Iterable[OldRelease]) -> float:
 
 
 def _lacks_version_name(present: Present, labels: LabelNames) -> bool:
-    """Only a record can name a version whose own name is also that of the other side."""
+    """Whether a version needs a name that the present records do not have. Only a record can name a version whose own
+    name is also that of the other side."""
     sides = itertools.permutations(present.workloads, 2)
     alike = (
         own for own, other in sides if distinguishing_version(own, other, labels) in workload_versions(other, labels)

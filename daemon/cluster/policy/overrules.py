@@ -15,7 +15,8 @@ from daemon.model.rollback import Rollback, Trigger
 
 
 def identify(canary: Canary, workload: Workload | None) -> JudgedVersion | None:
-    """The recorded version comes first, because the workload can have the next one before its controller notices."""
+    """The version that the detection judges. The recorded version comes first, because the workload can have the next
+    one before its controller notices."""
     if (recorded := canary.configuration.find(canary.release)) is not None:
         return JudgedVersion(recorded.version, recorded.content_hash, canary.config_digests)
     if workload is None:
@@ -59,7 +60,7 @@ def _is_about(rollback: Rollback, canary: Canary, version: JudgedVersion | None)
 
 
 def _find_earlier_promotion(canary: Canary, revisions: Sequence[CanaryRevision]) -> datetime.datetime | None:
-    """The last one before the present release."""
+    """The time of the last promotion before the present release."""
     current = find_current(revisions, canary)
     others = (record for record in revisions if record is not current or record.promoted_at is None)
     return max(filter(None, (record.last_promoted_at for record in others)), default=None)

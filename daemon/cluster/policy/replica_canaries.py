@@ -60,7 +60,8 @@ class ReplicaCanary:
 
     @property
     def command(self) -> str:
-        """Without pods, the requests of a route would fail (invariant 9)."""
+        """The command that annotates the route, or else scales the canary to 0. With a route, its requests would fail
+        without the pods (invariant 9)."""
         if self.route is not None:
             ref, canary, stable, is_annotated = self.route
             scope = AnnotationScope(service=base_name(self.stable) if is_annotated else "")
@@ -81,7 +82,10 @@ def find_replica_canaries(
     canaries: Iterable[Canary],
     find_route: Callable[[Workload, Workload], OwnRoute | None],
 ) -> list[ReplicaCanary]:
-    """Only beside a stable Deployment with ready pods, so that the command is safe (invariant 9)."""
+    """Finds the running canary Deployments that no known canary uses.
+
+    One counts only beside a stable Deployment with ready pods, so that its command is safe (invariant 9).
+    """
     routed = {(one.workload_namespace, name) for one in canaries for name in (one.workload, one.stable_workload)}
     running = [one for one in workloads if one.replicas and (one.namespace, one.name) not in routed]
     stable = {(one.namespace, application_key(one)): one for one in running if one.can_serve and not is_canary(one)}
@@ -96,7 +100,8 @@ def find_replica_canaries(
 def find_own_route(
     canary: Workload, stable: Workload, services: Sequence[ServiceSpec], routes: Iterable[Route]
 ) -> OwnRoute | None:
-    """A backend that the Services do not identify, such as a subset, gets a placeholder."""
+    """Finds a route object with a backend that can lead to the canary pods alone. A backend that the Services do not
+    identify, such as a subset, gets a placeholder."""
     own, other = (
         {(one.namespace, one.name) for one in services if one.selects(side.labels)} for side in (canary, stable)
     )
@@ -141,7 +146,7 @@ def can_replace(known: Canary | None, stable: Workload) -> bool:
 def build_canary(
     names: Sequence[CanaryRef], workload: Workload, stable: Workload, service: str, known: Canary | None
 ) -> Canary:
-    """The canary has the first of the ``names``. Its weight is its share of the ready pods."""
+    """Builds a canary by replicas, which has the first of the ``names``. Its weight is its share of the ready pods."""
     is_known = known is not None and (known.uid, known.revision) == (workload.uid, workload.template_hash)
     share = workload.ready_replicas / max(1, workload.ready_replicas + stable.ready_replicas)
     return Canary(
@@ -172,7 +177,8 @@ def build_canary(
 
 
 def without_canary_objects(resting: Canary) -> Canary:
-    """For a result of ``build_resting`` whose canary had objects that another service has the names of now."""
+    """Removes the canary's Deployment and backends from a result of ``build_resting``, for the case that another
+    service has their names now."""
     backends = dataclasses.replace(resting.backends, canary=frozenset())
     return dataclasses.replace(resting, workload="", explicit_backends=backends)
 

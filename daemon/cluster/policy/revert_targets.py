@@ -15,7 +15,8 @@ from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 
 
 def list_names(images: Sequence[str], entry: RecordedVersion | None) -> list[str]:
-    """The most convenient first. A number alone would mean a revision of the workload."""
+    """The names by which ``revert --to`` can mean a version, the most convenient first. A number alone is left out,
+    because it would mean a revision of the workload."""
     names = (add_suffix(name, entry) for name in list_bare_images(images))
     return [name for name in names if name and not name.isdecimal()]
 
@@ -26,7 +27,8 @@ def list_bare_images(images: Sequence[str]) -> list[str]:
 
 
 def choose_name(entry: RecordedVersion, log: ConfigHistory) -> str:
-    """One that no other version has. The tag of a sidecar is the same in most. Empty if there is none."""
+    """A name for the version that no other version has. The tag of a sidecar is the same in most. Empty if there is no
+    such name."""
     others = (other for other in log.versions if not other.version.matches(entry.version))
     taken = {*list_names(other.version.images, other) for other in others}
     return next((name for name in list_names(entry.version.images, entry) if name not in taken), "")
@@ -43,15 +45,18 @@ def find_restored(canary: Canary) -> RecordedVersion | None:
 
 
 def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> RecordedVersion | None:
+    """The version that a revert would restore. None if the log alone does not show it for certain."""
     log = canary.configuration
     if canary.is_way_back or log.leftover is not None:
         return find_restored(canary)
+
     # The message about a promotion can come before the leader has moved its version to stable.
     promoted = log.find(canary.release) if canary.phase is CanaryPhase.SUCCEEDED else None
     traced = log.lineage if promoted is None else log.lineage.after(promoted)
     record = newest(record for record in revisions if record.revision == canary.revision)
     if not traced.way_back or record is None:
         return None
+
     (serving, *below) = traced.stack
     (last_good, *older) = traced.way_back
     # The release can have begun after stable had got its content.
@@ -59,6 +64,7 @@ def find_last_good(canary: Canary, revisions: Sequence[CanaryRevision]) -> Recor
     # The log can be a moment behind, or lack a version from a time without a leader.
     is_current = serving.release == canary.release or not canary.has_controller
     is_confirmed = is_current and record.stable_template in replaced
+
     # Earlier images with a new setting can be an undo too. And the records reach further back than the log.
     has_new_images = not serving.version.has_images_of(last_good.version)
     can_be_undo = has_new_images and any(serving.version.has_images_of(entry.version) for entry in older)

@@ -32,12 +32,14 @@ def find_current(records: Iterable[CanaryRevision], canary: Canary) -> CanaryRev
 
 
 def read_verdict(record: CanaryRevision | None) -> CanaryVerdict:
-    """Without a record or a check, the verdict is unknown and its memory is empty."""
+    """The stored verdict of the detection. Without a record or a check, the verdict is unknown and its memory is
+    empty."""
     return record.detection.verdict if record is not None and record.detection is not None else _NO_VERDICT
 
 
 def has_outage(record: CanaryRevision | None) -> bool:
-    """By the stored verdict, so that it also counts for the rollback of a person or an alert."""
+    """Whether the release has an outage that has not recovered. This reads the stored verdict, so it also counts for
+    the rollback of a person or an alert."""
     outage = read_verdict(record).memory.outage
     return outage is not None and outage.phase is not OutagePhase.RECOVERED
 
@@ -53,15 +55,18 @@ def find_traffic_end(
     """When the release has failed, or has lost its traffic without an end. ``now`` if that is not recorded yet."""
     if canary.phase not in {CanaryPhase.AT_ZERO, CanaryPhase.FAILED} or canary.is_removed:
         return None
+
     record = find_current(records, canary)
     if record is None:
         return canary.observed_traffic_end
     if record.finish is not None:
         return None
+
     if canary.phase is CanaryPhase.FAILED:
         return record.milestones.failed_at if record.is_ended else now
     if record.is_ended:
         return None
+
     if not any(one.weight for one in record.weights):
         # An analysis starts only with requests. They came by opt-in rules, or the write of the weight has failed.
         is_driven = canary.stage_driven or record.phase is not RevisionPhase.ANALYSING
@@ -239,9 +244,10 @@ def find_baking_stable(records: Iterable[CanaryRevision], at: datetime.datetime)
 
 
 def can_revert(canary: Canary, workload: Workload | None, records: Iterable[CanaryRevision]) -> bool:
-    """False if a revert refuses, or if a deployment has undone the last one. ``workload`` is the one that it writes.
+    """Whether a revert can help. ``workload`` is the one that it writes.
 
-    Also false after an undo, because a revert would deploy the version again that people have taken back.
+    False if a revert refuses, or if a deployment has undone the last one. Also false after an undo, because a revert
+    would deploy the version again that people have taken back.
     """
     records = tuple(records)
     log = canary.configuration

@@ -18,7 +18,7 @@ _OPEN = frozenset({OutagePhase.ROLLED_BACK, OutagePhase.UNRECOVERED})
 
 
 class Harm(NamedTuple):
-    """``record`` is that of the release that was rolled back."""
+    """An outage that is open after a rollback. ``record`` is that of the release that was rolled back."""
 
     record: CanaryRevision
     outage: Outage
@@ -39,7 +39,10 @@ def find_last(records: Sequence[CanaryRevision]) -> tuple[CanaryRevision, Releas
 
 
 def find_harm(records: Sequence[CanaryRevision], revision: str, now: datetime.datetime) -> Harm | None:
-    """None if the service is well. Without such a result, the outage of the canary's ``revision`` stands for it."""
+    """The harm that is open since a rollback, or None if the service is well.
+
+    If no record has a result from after a rollback, the outage of the canary's ``revision`` stands for it.
+    """
     own = ((record, read_verdict(record).memory) for record in records if record.revision == revision)
     record, memory = find_last(records) or next(own, (None, ReleaseMemory()))
     outage = read_open(memory, now)
@@ -53,6 +56,6 @@ def read_open(memory: ReleaseMemory, now: datetime.datetime) -> Outage | None:
 
 
 def has_lasting_harm(records: Sequence[CanaryRevision], revision: str, now: datetime.datetime) -> bool:
-    """Whether its incident is open. No release opens a second one for the same harm."""
+    """Whether the incident about harm after a rollback is open. No release opens a second one for the same harm."""
     harm = find_harm(records, revision, now)
     return harm is not None and harm.is_lasting

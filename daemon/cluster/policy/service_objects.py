@@ -37,7 +37,7 @@ def name_objects(services: Iterable[Service], workload: str) -> frozenset[Object
 
 
 def read_stable_service(record: CanaryRevision) -> Service | None:
-    """``None`` under a controller, and before the analysis has begun."""
+    """The stable Service of a release. ``None`` under a controller, and before the analysis has begun."""
     backend = read_recorded_backend(record, STABLE_ANNOTATION)
     return backend.key if backend is not None else None
 
@@ -53,13 +53,13 @@ def list_stable_objects(record: CanaryRevision) -> frozenset[ObjectName]:
 
 
 def list_canary_objects(record: CanaryRevision) -> frozenset[ObjectName]:
-    """A canary by replicas has only its Deployment."""
+    """The Service and the Deployment of the canary in a release. A canary by replicas has only its Deployment."""
     backend = read_recorded_backend(record, CANARY_ANNOTATION) or read_recorded_backend(record, STABLE_ANNOTATION)
     return name_objects([backend.key] if backend else [], read_workload(record)) - list_stable_objects(record)
 
 
 def list_stable_services(canary: Canary) -> set[Service]:
-    """A canary by replicas shares its Service with stable."""
+    """The Services of the stable version. A canary by replicas shares its Service with stable."""
     return {backend.key for backend in canary.backends.stable} or {(canary.ref.namespace, canary.service)}
 
 
@@ -81,5 +81,6 @@ def runs_other_application(workload: Workload, record: CanaryRevision) -> bool:
 
 
 def _read_repository(image: str) -> str:
-    """The last part of the path. A team can move its images to another registry."""
+    """The last part of the path of an image. The rest is left out, because a team can move its images to another
+    registry."""
     return image.partition("@")[0].rpartition("/")[2].partition(":")[0]

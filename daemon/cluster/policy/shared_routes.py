@@ -31,7 +31,7 @@ class ServicePart:
     name: str
     backends: CanaryBackends
     is_explicit: bool = False
-    """An annotation or a record names it, so it is a service even if its pods are unknown."""
+    """An annotation or a record names the part, so it is a service even if its pods are unknown."""
 
     @property
     def applications(self) -> frozenset[Application]:
@@ -46,7 +46,8 @@ def _list_applications(backends: Iterable[Backend]) -> frozenset[Application]:
 
 
 def can_be_shared(route: Route) -> bool:
-    """The services of a canary Ingress have one weight, which only one stage driver can raise."""
+    """Whether the object can have several services with a canary each. The services of a canary Ingress have one
+    weight, which only one stage driver can raise."""
     if route.controller_owner or (route.is_alternative and discovery.uses_stage_driver(route)):
         return False
     applications = {(namespace, base_name(name)) for namespace, name in route.services}
@@ -118,7 +119,8 @@ def _join(parts: Sequence[ServicePart]) -> ServicePart:
 
 
 def _name_apart(parts: Sequence[ServicePart]) -> list[ServicePart]:
-    """Services of two namespaces can have one name. That in an annotation or a record stays."""
+    """Gives each part a unique name, because Services of two namespaces can have the same. A name in an annotation or a
+    record stays."""
     counts = Counter(part.name.partition(".")[0] for part in parts)
     named: dict[str, ServicePart] = {}
     for part in sorted(parts, key=lambda part: not part.is_explicit):
@@ -129,7 +131,8 @@ def _name_apart(parts: Sequence[ServicePart]) -> list[ServicePart]:
 
 
 def is_shared(route: Route, parts: Sequence[ServicePart]) -> bool:
-    """The last service that is left keeps the annotations that it has under its prefix."""
+    """Whether the object is divided among services. It also is if the last service that is left has annotations under
+    its prefix, so that it keeps them."""
     return len(parts) > 1 or any(annotation_scope.select(route.annotations, part.name) for part in parts)
 
 
@@ -163,6 +166,7 @@ def has_changed_others(
     closed = [original for record in undivided for original in record.closed_rules if original.route == route.ref]
     places = map(RuleFinder(route).find, closed) if closed else ()
     changed |= {route.rules[place].path for place in places if place is not None}
+
     if not changed:
         return False
     others = (_list_paths(route, part.applications) for part in parts if part is not own)
@@ -191,14 +195,16 @@ def add_heir(primary: RouteClaim, names: Sequence[str], revision: str) -> Annota
 
 
 def build_view(route: Route, own: ServicePart, parts: Sequence[ServicePart]) -> Route:
-    """It has the annotations that declare and configure the canary. It is never written."""
+    """The object as one service sees it: with its backends, and the annotations that declare and configure its canary.
+    A view is never written."""
     declared = {name: route.annotations[name] for name in _list_own_declarations(route, own, parts)}
     annotations = declared | dict(build_scope(route, own, parts).read(route.annotations))
     return dataclasses.replace(_keep_backends(route, own.applications), annotations=annotations)
 
 
 def _list_own_declarations(route: Route, own: ServicePart, parts: Sequence[ServicePart]) -> Iterator[str]:
-    """Without a prefix, a declaration is for the service that it names."""
+    """The declaring annotations without a prefix that belong to ``own``. Such a declaration is for the service that it
+    names."""
 
     def is_named(part: ServicePart, annotation: str) -> bool:
         named = find_named(route.annotations.get(annotation, ""), route)
@@ -217,7 +223,8 @@ def _find_rules(route: Route, applications: Set[Application]) -> list[Rule]:
 
 
 def _keep_backends(route: Route, applications: Set[Application]) -> Route:
-    """The backends of other services in the same rule keep their weights, but have no name."""
+    """The route with only the rules of these applications. The backends of other services in the same rule keep their
+    weights, but have no name."""
 
     def hide[Entry: (WeightedBackend, Mirror)](entry: Entry) -> Entry:
         is_own = _list_applications(filter(None, [entry.backend])) <= applications

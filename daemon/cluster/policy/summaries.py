@@ -20,9 +20,10 @@ from typing import Protocol
 from daemon.model.revision import CanaryRevision, EntryKind, RevisionPhase, TimelineEntry, WeightRecord
 
 RECENT = datetime.timedelta(days=1)
-"""The longest chart of the dashboard, and the longest time for which a chat awaits the end of an alarm."""
+"""How long a record stays whole after the next release began. That is the longest chart of the dashboard, and the
+longest time for which a chat awaits the end of an alarm."""
 KEPT_PROMOTIONS = 2
-"""The stable version, and the one that a revert restores."""
+"""How many promoted releases stay whole: the stable version, and the one that a revert restores."""
 _OFTEN_EQUAL = "canary", "canary_kind", "annotations", "route_annotations", "opt_in_rules"
 
 
@@ -63,7 +64,8 @@ def list_replaced[Record: Release](records: Iterable[Record], now: datetime.date
 
 
 def _list_needed[Record: Release](newest_first: list[Record]) -> list[Record]:
-    """A service is compared with what the detection has last measured, however long ago that was."""
+    """The newest record of each kind whose course decisions read. A service is compared with what the detection has
+    last measured, however long ago that was."""
     promoted = [one for one in newest_first if one.phase is RevisionPhase.PROMOTED][:KEPT_PROMOTIONS]
     analysed = [one for one in newest_first if one.attempt][:1]
     judged = [one for one in newest_first if one.has_verdict][:1]
@@ -78,7 +80,8 @@ def _has_work_left(record: CanaryRevision) -> bool:
 
 
 def summarize(record: CanaryRevision, neighbor: CanaryRevision) -> CanaryRevision:
-    """Of the timeline, the changes of the phase stay. Of the weights, the highest stays.
+    """Returns the summary of a record. Of the timeline, the changes of the phase stay. Of the weights, the highest
+    stays.
 
     Most records of a service have some equal values. The summary uses those of ``neighbor`` instead of copies.
     """

@@ -19,7 +19,10 @@ def depends_on_services(canary: Canary) -> bool:
 def are_unreached(
     canary: Canary, workload: Workload | None, services: Mapping[str, ServiceSpec], routes: Sequence[Route]
 ) -> bool:
-    """``services`` are those of the namespace. ``routes`` lead to the canary's own Service."""
+    """Whether no Service and no route leads users to the new pods.
+
+    ``services`` are those of the namespace. ``routes`` lead to the canary's own Service.
+    """
     if workload is None or routes or canary.stable_service not in services:
         return False
     labels = pod_labels(canary, workload)  # without the hash, by which the Rollout's own Services select

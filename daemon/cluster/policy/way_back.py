@@ -14,7 +14,7 @@ from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 
 TIMELINE_KEY = "way back"
-"""Of the entry that tells people about such a release."""
+"""The key of the timeline entry that tells people that a release undoes the last promotion."""
 
 
 def mark(
@@ -38,7 +38,10 @@ def mark(
 
 
 def _is_about(record: Rollback, canary: Canary) -> bool:
-    """A record gets its checksum with its first status. An earlier one without it can be about other ConfigMaps."""
+    """Whether the rollback is about the canary's present release.
+
+    A record gets its checksum with its first status. An earlier one without it can be about other ConfigMaps.
+    """
     if record.revision != canary.revision or record.checksum not in {"", canary.checksum}:
         return False
     if record.checksum or record.timeline.zeroed_at or not canary.config_digests:
