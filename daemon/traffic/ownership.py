@@ -113,7 +113,7 @@ USER = Actor(is_user=True)
 
 
 def refuse(actor: Actor, resource: Resource, namespace: str | None, grants: Grants) -> str:
-    """The reason against a write to this object for this actor. Empty if it is allowed.
+    """Returns why this actor may not write to this object. Empty if it may.
 
     Changes of route objects in other namespaces are checked by ``refuse_route_change``.
     """
@@ -195,9 +195,11 @@ def refuse_route_change(backends: CanaryBackends, before: Route, after: Route, g
         new = after_rules.get(key)
         if old == new:
             continue
+
         if foreign := [one for one in _changed_entries(old, new) if not _is_own(one, key, backends)]:
             name = foreign[0].backend or "a backend that is not a Service"
             return f"{key[0]} of {before.ref} would change requests of {name}, which is not part of this canary"
+
         added = _mirrors(new) - _mirrors(old)
         removed = _mirrors(old) - _mirrors(new)
         if any(role_of(backend, backends) is not Role.CANARY for backend, _ in (*added, *removed)):

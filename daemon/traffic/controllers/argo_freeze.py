@@ -19,12 +19,12 @@ from daemon.model.rollout_steps import Enforcement
 from daemon.traffic.controllers import hold_step
 
 _LEASE_SECONDS = 3600
-"""The delay exceeds the age of the release by this time, which outlasts an outage of Pullback."""
+"""The ready delay exceeds the age of the release by this time, which outlasts an outage of Pullback."""
 _RENEWAL_SECONDS = 600
 
 
 def add_to(planned: Enforcement, canary: Canary, limit: TrafficLimit, now: datetime.datetime) -> Enforcement:
-    """``planned`` is what the other restrictions need."""
+    """Adds the writes that begin, renew or end a freeze's ready delay. ``planned`` is what other restrictions need."""
     progress = hold_step.read_progress(canary)
     has_deadline = loans.ROLLOUT_DEADLINE in canary.borrowed
     if _keeps_at_zero(canary, limit):
@@ -38,7 +38,10 @@ def add_to(planned: Enforcement, canary: Canary, limit: TrafficLimit, now: datet
 
 
 def _keeps_at_zero(canary: Canary, limit: TrafficLimit) -> bool:
-    """A version that has users by a header waits in its pause step. The delay would take those away."""
+    """Whether a freeze needs the ready delay to keep the canary at 0%.
+
+    A version that has users by a header waits in its pause step instead. The delay would take those users away.
+    """
     freeze = canary.freeze
     if freeze is None or freeze.share is None or not freeze.holds or limit.find(Cause.PERSON) is None:
         return False

@@ -23,15 +23,16 @@ from daemon.model.service import ServiceSpec
 from daemon.traffic.controllers import hold_step
 
 _GUARD_SECONDS = 10**8
-"""Three years. The delay must last as long as the pin, and nothing but Pullback ends that."""
+"""The ready delay that guards a pin: three years. It must last as long as the pin, which nothing but Pullback ends."""
 _GUARD = frozenset({loans.READY_DELAY, loans.ROLLOUT_DEADLINE})
-"""Argo Rollouts rejects a delay beyond the progress deadline."""
+"""The loans that guard a pin. The progress deadline is one of them, because Argo Rollouts rejects a delay beyond it."""
 
 
 def find_service(canary: Canary, workload: Workload | None, services: Mapping[str, ServiceSpec]) -> str:
-    """The Service to pin. Empty if there is none. ``workload`` is the canary's, and ``services`` those beside it.
+    """Returns the name of the Service to pin, or an empty string if there is none.
 
-    A chart gives further Services, as for metrics, a suffix. So the users' Service has the shortest name.
+    ``workload`` is the canary's, and ``services`` are the Services beside it. A chart gives further Services, as for
+    metrics, a suffix. So the users' Service has the shortest name.
     """
     stable = canary.own_stable_workload
     if canary.has_router or canary.stable_service or workload is None or stable is None:
@@ -44,7 +45,10 @@ def find_service(canary: Canary, workload: Workload | None, services: Mapping[st
 
 
 def _can_pin(service: ServiceSpec, workload: Workload, stable: Workload) -> bool:
-    """Argo Rollouts rejects a Service that does not match the pod template. A wider one would lose its other pods."""
+    """Whether the Service selects the pods of both versions of this Rollout, and no others.
+
+    Argo Rollouts rejects a Service that does not match the pod template. A wider one would lose its other pods.
+    """
     is_narrow = _drop_revision(stable.selector).items() <= service.selector.items()
     return service.selects(workload.labels) and service.selects(stable.labels) and is_narrow
 

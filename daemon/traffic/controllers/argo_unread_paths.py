@@ -13,9 +13,10 @@ _WAIT_SECONDS = 30
 
 
 def list_commands(canary: Canary) -> tuple[str, ...]:
-    """Empty unless the canary has a weight, and stable has some but not all of its pods.
+    """Returns the command that makes Argo Rollouts write the weight 0 while stable lacks pods.
 
-    With ``dynamicStableScale``, stable lacks pods by design, and the weight falls as they start.
+    The result is empty unless the canary has a weight, and stable has some but not all of its pods. It is also empty
+    with ``dynamicStableScale``: stable then lacks pods by design, and the weight falls as they start.
     """
     traffic = canary.traffic
     stable = canary.own_stable_workload
@@ -25,6 +26,7 @@ def list_commands(canary: Canary) -> tuple[str, ...]:
     has_weight = traffic.weight and traffic.is_routed and not traffic.switched_service
     if not (has_weight and 0 < stable.ready_replicas < stable.replicas):
         return ()
+
     name = shlex.quote(canary.ref.name)
     namespace = canary.ref.namespace
 

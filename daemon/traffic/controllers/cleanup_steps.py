@@ -14,15 +14,16 @@ MAX_SCALE_DOWNS = 3
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class CleanupOptions:
-    """Settings. Times are in seconds."""
+    """The settings of the cleanup. Times are in seconds."""
 
     policy: CleanupPolicy = CleanupPolicy.SCALE_TO_ZERO
     shorten_progress_deadline: bool = False
     shorten_progress_deadline_after: float = 15.0
-    """Time after the routes are at 0. A controller whose pods are ready does not need a shorter deadline."""
+    """How long after the routes are at 0 the deadline is shortened. A controller whose pods are ready does not need
+    that."""
     grace: float = 60.0
-    """Time for which pods must exist after ``Failed``. At the start of a release, Flagger scales the canary up shortly
-    before it changes the phase."""
+    """How long pods must exist after ``Failed`` before Pullback scales them down. At the start of a release, Flagger
+    scales the canary up shortly before it changes the phase."""
     settle: float = 12.0
     """Time for the data plane to apply the routes, before a scale-down ends the last requests."""
     evidence_within: float = 20.0
@@ -49,28 +50,34 @@ class CleanupInput:
     needed_pods: str = ""
     """Why the canary must keep its pods."""
     is_stable_empty: bool = False
-    """The stable backends reach no ready pod, or only those of the canary."""
+    """Whether the stable backends reach no ready pod, or only the pods of the canary."""
     has_outage: bool = False
-    """The service is clearly worse than before the release."""
+    """Whether the service is clearly worse than before the release."""
     stable: Workload | None = None
     awaits_controller: bool = False
-    """The routes that Pullback can read are at 0, and only the controller knows about the other paths."""
+    """Whether the routes that Pullback can read are at 0, and only the controller knows about the other paths."""
     analysed_template: str = ""
     """The hash of the pod template whose revision the controller names. Empty without a record of that revision."""
 
     @property
     def can_stable_serve(self) -> bool:
-        """Its replicas count too, because the status of a Deployment still has ready pods just after a scale-down."""
+        """Whether stable can answer requests.
+
+        Its replicas count too, because the status of a Deployment still has ready pods just after a scale-down.
+        """
         return not self.is_stable_empty and (self.stable is None or self.stable.can_serve)
 
     @property
     def is_urgent(self) -> bool:
-        """The pods can cause an outage without requests, for example by exhausting a database (invariant 22)."""
+        """Whether the canary's pods must end at once because of an outage.
+
+        They can cause one without requests, for example by exhausting a database (invariant 22).
+        """
         return self.has_outage and self.can_stable_serve and self.options.policy is not CleanupPolicy.KEEP
 
     @property
     def has_unready_pods(self) -> bool:
-        """In either version."""
+        """Whether the canary or stable has pods that are not ready."""
         return any(pods.ready_replicas < pods.replicas for pods in (self.workload, self.stable) if pods is not None)
 
     @property
@@ -127,7 +134,7 @@ def stop_scaling(state: CleanupInput, cleanup: Cleanup, workload: Workload) -> C
 
 
 def wait_for_data_plane(state: CleanupInput) -> Wait | None:
-    """Without a proof, the proxies get a fixed time to apply the routes."""
+    """Waits for the proxies to apply the routes, for a fixed time unless there is a proof. None if the wait is over."""
     timeline = state.record.timeline
     if timeline.proved_at is not None:
         return None
@@ -138,7 +145,7 @@ def wait_for_data_plane(state: CleanupInput) -> Wait | None:
 
 
 def wait_for_evidence(state: CleanupInput) -> Wait | None:
-    """Logs must be stored before their pods are deleted."""
+    """Waits until the logs are stored, which must precede the deletion of their pods. None if the wait is over."""
     if state.record.evidence is not None:
         return None
     left = state.options.evidence_within - state.evidence_waited

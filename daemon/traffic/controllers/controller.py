@@ -32,28 +32,31 @@ class ControllerTraits:
     resource: Resource | None
     """The objects that describe its canaries. None if route objects describe them."""
     has_one_object: bool
-    """One object describes the canary completely, so it changes only with the version of this object."""
+    """Whether one object describes the canary completely, so that it changes only with the version of this object."""
     revision_label: str
     """The pod label with the revision, if one workload runs both versions. Otherwise empty."""
     uses_gates: bool
-    """The gates of Pullback decide about each increase. Otherwise a pause stops the controller itself."""
+    """Whether the gates of Pullback decide about each increase. Otherwise a pause stops the controller itself."""
     polls_gates: bool
-    """It calls the gates in a fixed interval."""
+    """Whether the controller calls the gates at a fixed interval."""
     repeats_analysis: bool
-    """It can analyse a failed revision again by itself, which ends the rollback of the earlier analysis."""
+    """Whether the controller can analyze a failed revision again by itself, which ends the earlier analysis's
+    rollback."""
     copies_to_stable: bool = False
-    """It promotes by copying the canary's workload, replicas included. A lasting field makes it skip its analysis."""
+    """Whether the controller promotes by copying the canary's workload, replicas included. A lasting field makes such a
+    controller skip its analysis."""
     explains_in_events: bool = False
-    """Only its Events say why it has failed a revision."""
+    """Whether only the controller's Events say why it has failed a revision."""
     fails_at_deadline: bool = False
-    """It always ends a release whose pods are not ready at the progress deadline."""
+    """Whether the controller always ends a release whose pods are not ready at the progress deadline."""
     restarts_at_zero: bool = False
-    """At 0%, it runs its first webhooks and writes its first weight again, so Pullback suspends it."""
+    """Whether the controller runs its first webhooks and writes its first weight again at 0%, so Pullback suspends
+    it."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class ControllerTexts:
-    """Parts of messages."""
+    """The parts of messages that differ between controllers."""
 
     pause_effect: str
     """What a pause does."""
@@ -62,7 +65,7 @@ class ControllerTexts:
     stopper: str
     """The subject of the sentence "... sets the canary to 0%"."""
     not_stopped: str
-    """What to check if that does not happen."""
+    """What to check if the canary does not get to 0%."""
     cleanup_wait: str
     """What the cleanup waits for. It follows the word "waiting"."""
 
@@ -72,19 +75,19 @@ class ControllerCommands:
     """Commands for people about one canary. A command is empty if it does not exist, or is not needed now."""
 
     stop: tuple[str, ...]
-    """Stop the release without Pullback."""
+    """The commands that stop the release without Pullback."""
     retry: str
-    """Analyse a failed revision again."""
+    """The command that analyzes a failed revision again."""
     promote: str
-    """Continue a release that does not use the gates."""
+    """The command that continues a release that does not use the gates."""
     inspect_stable: str
-    """Show why the stable pods are not ready."""
+    """The command that shows why the stable pods are not ready."""
     stop_unread: tuple[str, ...] = ()
-    """After ``stop``: make the controller close the paths that Pullback cannot write."""
+    """The commands that follow ``stop``, and make the controller close the paths that Pullback cannot write."""
     skip_analysis: str = ""
-    """Promote the revision without its remaining steps."""
+    """The command that promotes the revision without its remaining steps."""
     restore_analysis: str = ""
-    """Undo ``skip_analysis``, if it would apply to later releases too."""
+    """The command that undoes ``skip_analysis``, if that would apply to later releases too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -96,7 +99,7 @@ class Promotion:
 
 
 class RolloutController(Protocol):
-    """All methods are pure."""
+    """The decisions that differ between rollout controllers. All methods are pure."""
 
     @property
     def traits(self) -> ControllerTraits: ...
@@ -109,11 +112,13 @@ class RolloutController(Protocol):
     # The release
 
     def follow_start(self, canary: Canary, known: Canary, now: datetime.datetime, /) -> Canary:
-        """The canary with the start of its analysis. ``known`` is the previous observation of the same object."""
+        """Returns the canary with the start of its analysis. ``known`` is the previous observation of the same
+        object."""
         ...
 
     def find_promotion(self, canary: Canary, revisions: Sequence[CanaryRevision], /) -> Promotion | None:
-        """None unless the last release has made the canary's revision the stable version."""
+        """Returns when the canary's revision became the stable version. None unless the last release has promoted
+        it."""
         ...
 
     def has_failed(self, canary: Canary, /) -> bool:
@@ -123,7 +128,7 @@ class RolloutController(Protocol):
     # Traffic
 
     def describe_unread_paths(self, canary: Canary, routes: Sequence[Route], /) -> str:
-        """The paths to the canary that are not among ``routes``. Empty only if all paths were found (invariant 13)."""
+        """Describes the canary's paths that are not among ``routes``. Empty only if all were found (invariant 13)."""
         ...
 
     def reported_weight(self, canary: Canary, /) -> float | None:
@@ -131,11 +136,11 @@ class RolloutController(Protocol):
         ...
 
     def reports_zero(self, canary: Canary, /) -> bool:
-        """Whether it has failed the revision and closed all of its paths."""
+        """Whether the controller has failed the revision and closed all of its paths."""
         ...
 
     def reports_no_pods(self, canary: Canary, /) -> bool:
-        """Whether it has removed the pods of a kind of workload that Pullback does not read."""
+        """Whether the controller has removed the pods of a kind of workload that Pullback does not read."""
         ...
 
     def stable_services(self, canary: Canary, /) -> frozenset[Service]:
@@ -147,7 +152,7 @@ class RolloutController(Protocol):
         ...
 
     def enforce(self, canary: Canary, limit: TrafficLimit, weight: float, now: datetime.datetime, /) -> Enforcement:
-        """What keeps the canary within its limit, beyond the gates. It must not keep stable from scaling."""
+        """Plans what keeps the canary within its limit, beyond the gates. That must not keep stable from scaling."""
         ...
 
     # A rollback
@@ -157,7 +162,7 @@ class RolloutController(Protocol):
         ...
 
     def wait_before_zero(self, snapshot: CanarySnapshot, canary: Canary, /) -> Wait | None:
-        """None if Pullback writes the routes now."""
+        """Returns what a rollback waits for before it writes 0%. None if Pullback writes the routes at once."""
         ...
 
     def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary, /) -> CleanupStep:
@@ -167,11 +172,11 @@ class RolloutController(Protocol):
     # A revert
 
     def skips_analysis_first(self, canary: Canary, /) -> bool:
-        """Whether the canary object is changed before the pod template."""
+        """Whether a revert changes the canary object before the pod template."""
         ...
 
     def plan_revert(self, state: RevertState, /) -> RevertStep:
-        """The next step after the pod template is written."""
+        """The next step of a revert after the pod template is written."""
         ...
 
     def promotes_revert(self, canary: Canary, /) -> bool:
@@ -179,16 +184,16 @@ class RolloutController(Protocol):
         ...
 
     def has_revert_stalled(self, state: RevertState, now: datetime.datetime, /) -> bool:
-        """Whether the command must deploy the version to the stable Deployment itself."""
+        """Whether the command of a revert must deploy the version to the stable Deployment itself."""
         ...
 
     def describe_revert(self, canary: Canary, /) -> str:
-        """The end of the sentence "writes the pod template of NAME"."""
+        """The end of the sentence "writes the pod template of NAME", which describes a revert."""
         ...
 
 
 def leads_to_canary(route: Route, canary: Canary) -> bool:
-    """Whether the object names a Service of the canary's pods, with any weight."""
+    """Whether the route object names a Service of the canary's pods, with any weight."""
     return any(backend.key in route.services for backend in canary.backends.canary)
 
 

@@ -11,16 +11,18 @@ from daemon.model.rollout_steps import HeldAt, RolloutProgress
 
 
 def read_progress(canary: Canary) -> RolloutProgress:
-    """Without steps if the controller reports none."""
+    """The canary's position in its steps. The result has no steps if the controller reports none."""
     return canary.progress or RolloutProgress()
 
 
 def find(canary: Canary, *, restarts: bool) -> int:
-    """The step after which the traffic would rise. ``restarts`` returns the Rollout to its first weight.
+    """Returns the step in which a held Rollout waits, after which the traffic would rise.
 
     It is the next pause at this traffic that follows all checks. Without one, it is the last of these checks. Without
     checks, it is the last pause that the Rollout has reached, else a pause at its first weight, else its last complete
     weight. A step that lowers the weight counts as a check, because a hold must neither delay nor undo it.
+
+    ``restarts`` returns the Rollout to its first weight.
     """
     progress = read_progress(canary)
     held = canary.current_held_at
@@ -30,6 +32,7 @@ def find(canary: Canary, *, restarts: bool) -> int:
     earliest = max(_find_earliest(progress), _find_earliest_with_pods(canary, progress))
     if earliest == len(steps):
         return earliest  # the promotion has begun, and stable lacks the pods even for the last step
+
     first_weight = next((step.weight for step in steps if step.weight), 0.0)
     first_raise = next((index for index, step in enumerate(steps) if step.weight > first_weight), len(steps))
     position = _find_position(progress, held, len(steps))
@@ -61,9 +64,10 @@ def find_after_passed_checks(progress: RolloutProgress, reached: int) -> int:
 
 
 def _step_before_checks(progress: RolloutProgress, step: int, earliest: int) -> int:
-    """``step``, unless the Rollout would return into a check there. Argo Rollouts runs it even with ``spec.paused``.
+    """Returns ``step``, or the last step before it that is no check if the Rollout would return into a check there.
 
-    In a header or mirror step, it would open the rule again whenever Pullback closes it.
+    Argo Rollouts runs a check even with ``spec.paused``. A header or mirror step is not chosen instead, because there
+    it would open the rule again whenever Pullback closes it.
     """
     earlier = range(step, earliest - 1, -1) if step < progress.index else ()
     before = next((index for index in earlier if progress.steps[index].check is None), step)
@@ -71,7 +75,10 @@ def _step_before_checks(progress: RolloutProgress, step: int, earliest: int) -> 
 
 
 def _may_start(progress: RolloutProgress, held: HeldAt | None, step: int) -> bool:
-    """A new revision runs until its first pause, unless Pullback has already stopped it in an earlier check."""
+    """Whether a Rollout that has had no weight up to ``step`` may go on to its first one.
+
+    A new revision runs until its first pause, unless Pullback has already stopped it in an earlier check.
+    """
     is_stopped = held is not None and held.step == step and progress.has_own_pause
     return not is_stopped and not any(earlier.weight for earlier in progress.steps[: step + 1])
 

@@ -29,7 +29,7 @@ def has_orphaned_deadline(canary: Canary, records: Iterable[Rollback]) -> bool:
 def plan_deadline(
     canary: Canary, override: DeadlineOverride, now: datetime.datetime, *, finished: bool, patience: float
 ) -> DeadlineStep | None:
-    """The next step for an active override. ``None`` to wait.
+    """The next step for an active override of the progress deadline. ``None`` to wait.
 
     If another client restores the deadline, it is shortened again for up to ``patience`` seconds.
     """

@@ -40,7 +40,8 @@ class Failed:
 type RevertStep = SkipAnalysis | RestoreAnalysis | PromoteFully | Wait | Finished | Failed
 
 STALLED_AFTER = datetime.timedelta(seconds=30)
-"""In this time, Flagger observes a new pod template and calls the confirm-rollout webhooks more than once."""
+"""How long a revert waits for Flagger. In this time, Flagger observes a new pod template and calls the confirm-rollout
+webhooks more than once."""
 
 
 def has_ended(canary: Canary, workload: Workload) -> bool:

@@ -10,13 +10,14 @@ from daemon.model.probe import FAILED_PROBES, name_probes
 from daemon.model.revision import CanaryRevision
 
 _FIRST_VERDICT_WAIT = datetime.timedelta(seconds=30)
-"""The detection can lack a verdict for ever, for example if it is off."""
+"""How long the first users wait for a first verdict. The detection can lack one forever, for example if it is off."""
 _VERDICT_LIFETIME = datetime.timedelta(minutes=3)
-"""The leader renews the verdict every minute."""
+"""How long a stored verdict keeps the first users waiting. The leader renews the verdict every minute."""
 
 
 def describe_wait(canary: Canary, record: CanaryRevision | None, now: datetime.datetime) -> str:
-    """For a canary at 0%. Empty if it need not wait. ``record`` is that of the present analysis."""
+    """Describes why a canary at 0% waits for its probes. Empty if it need not. ``record`` is of the present
+    analysis."""
     if not canary.can_await_probes:
         return ""
     check = record.detection if record is not None else None

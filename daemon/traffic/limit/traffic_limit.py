@@ -11,18 +11,21 @@ _ORDER = tuple(Cause)
 
 
 def find_limit(facts: LimitFacts) -> TrafficLimit:
-    """The strictest of all restrictions. If stable cannot take the requests, they only close the gates."""
+    """Finds the strictest of all restrictions. If stable cannot take the requests, they only close the gates."""
     stated = (one for one in state_all(facts) if _applies(one, facts))
     restrictions = tuple(sorted(stated, key=lambda one: _ORDER.index(one.cause)))
+
     is_running = facts.canary.is_under_analysis and not facts.is_finishing
     demanded = [one.max_weight for one in restrictions if is_running or one.cause.traits.between_releases]
     kept = _find_kept_weight(facts) if None in demanded else None
     share = next((one.share for one in restrictions if one.share is not None), None)
     kept = min(kept, share.weight) if kept and share else kept
+
     breach = describe_freeze_breach(facts)
     if not restrictions or not can_take_requests(facts.canary, facts.stable):
         # The kept weight applies again when stable is back.
         return TrafficLimit(restrictions, kept_weight=kept, freeze_breach=breach)
+
     weight = min((one for one in (*demanded, kept) if one is not None and one < FULL_PERCENT), default=None)
     closes_opt_in = any(one.closes_opt_in for one in restrictions)
     return TrafficLimit(
@@ -36,12 +39,13 @@ def find_limit(facts: LimitFacts) -> TrafficLimit:
 
 
 def find_stored_limit(canary: Canary) -> TrafficLimit:
-    """For a caller that has only the canary, whose annotations store its pauses, alerts and holds."""
+    """Finds the limit from the canary alone, whose annotations store its pauses, alerts and holds."""
     return find_limit(LimitFacts(canary))
 
 
 def can_take_requests(canary: Canary, stable: Workload | None) -> bool:
-    """Invariant 9. If the controller has scaled stable down, it needs half of its pods."""
+    """Whether stable can take the canary's requests (invariant 9). If the controller has scaled stable down, it needs
+    half of its pods."""
     if stable is None:
         return True
     has_enough = not canary.dynamic_stable_scale or 2 * stable.ready_replicas >= stable.replicas
@@ -59,10 +63,11 @@ def _applies(restriction: Restriction, facts: LimitFacts) -> bool:
 
 
 def _find_kept_weight(facts: LimitFacts) -> float | None:
-    """A controller stops by itself. Without one, any client can raise the weight, so an annotation stores it.
+    """Finds the weight at which a restriction without a weight of its own keeps the canary.
 
-    The stored weight follows the routes down, or a version that has lost its requests could get them again. It stays
-    while stable lacks the pods for the lower weight, so that a person can undo a step that overloads stable.
+    A controller stops by itself. Without one, any client can raise the weight, so an annotation stores it. The stored
+    weight follows the routes down, or a version that has lost its requests could get them again. It stays while stable
+    lacks the pods for the lower weight, so that a person can undo a step that overloads stable.
     """
     present = facts.weight
     stored = facts.canary.paused_weight

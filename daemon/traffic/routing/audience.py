@@ -19,7 +19,7 @@ from daemon.traffic.routing.planner import RuleFinder
 from daemon.traffic.routing.route_plan import BACKEND
 
 _PREVIEW_HOST = re.compile(r"([^.]*-)?(canary|preview|beta|internal|staff|staging|qa|test)([-.]|$)")
-"""One of these words in the first label of a host name."""
+"""Matches a preview host, which has one of these words in the first label of its name."""
 
 
 def find_rules_for_all(routes: Sequence[Route], backends: CanaryBackends) -> frozenset[str]:
@@ -38,19 +38,19 @@ def find_rules_for_all(routes: Sequence[Route], backends: CanaryBackends) -> fro
 
 
 def _is_preview(route: Route, rule: Rule) -> bool:
-    """A rule can name some hosts of its object. Otherwise it serves all of them."""
+    """Whether all hosts of a rule are preview hosts. A rule that names no host of its object serves all of them."""
     named = route.hostnames.intersection(re.findall(r"[\w.-]+", json.dumps(rule.match)))
     return all(map(_PREVIEW_HOST.match, named or route.hostnames or [""]))
 
 
 def mark_weights(status: RouteStatus, names: Collection[str]) -> RouteStatus:
-    """The status in which the paths through the rules ``names`` count as weights."""
+    """Returns ``status`` with the paths through the rules ``names`` marked as weights."""
     paths = (dataclasses.replace(path, weighted=name_rule(status.ref, path.path) in names) for path in status.paths)
     return dataclasses.replace(status, paths=tuple(paths))
 
 
 def find_weights(route: Route, originals: Sequence[OriginalValue], names: Collection[str]) -> Iterator[OriginalValue]:
-    """Those of the route's ``originals`` that were a weight of 100% in one of the rules ``names``.
+    """Yields the route's ``originals`` that were a weight of 100% in one of the rules ``names``.
 
     A rule with sessions also loses the canary's backend beside stable. That one returns with the weight 0.
     """

@@ -16,9 +16,10 @@ from daemon.model.route import (
 )
 
 CANARY_ANNOTATION = "pullback.dev/canary"
+"""The annotation of a route object that names the canary's backend as the object does: ``HOST`` or ``HOST/SUBSET``. A
+name without a dot or a slash can also be a subset."""
 STABLE_ANNOTATION = "pullback.dev/stable"
-"""On a route object: a backend as the object names it, ``HOST`` or ``HOST/SUBSET``. A name without a dot or a slash can
-also be a subset."""
+"""The annotation of a route object that names the stable backend, in the same form as ``CANARY_ANNOTATION``."""
 
 _CANARY = "canary"
 _STABLE = ("stable", "primary")
@@ -85,7 +86,7 @@ def role_of(backend: Backend | None, backends: CanaryBackends) -> Role:
 
 
 def role_of_entry(entry: WeightedBackend, backends: CanaryBackends) -> Role:
-    """An entry that follows from another object is that object's stable backend."""
+    """The role of a rule's entry for one canary. An entry that follows from another object is its stable backend."""
     return role_of(entry.backend, backends) if entry.writable else Role.STABLE
 
 
@@ -99,6 +100,7 @@ def infer_backends(route: Route) -> CanaryBackends | None:
     stable_value = route.annotations.get(STABLE_ANNOTATION, "").strip()
     if canary_value and _are_copied([canary_value, stable_value], route, used):
         canary_value = stable_value = ""
+
     if canary_value:
         canary = _named(canary_value, route, used)
         stable = (
@@ -111,6 +113,7 @@ def infer_backends(route: Route) -> CanaryBackends | None:
         if route.is_alternative and not canary:
             canary = used
         stable = _named(stable_value, route, used) if stable_value else _find_related(used, canary)
+
     if not canary:
         return None
     shared = frozenset(one.key for one in canary) - whole_services(canary)
@@ -130,7 +133,7 @@ def has_canary_annotation(route: Route) -> bool:
 
 
 def find_named(value: str, route: Route) -> frozenset[Backend]:
-    """The backends that the value of ``CANARY_ANNOTATION`` or ``STABLE_ANNOTATION`` means. None for an empty value."""
+    """The backends that a value of ``CANARY_ANNOTATION`` or ``STABLE_ANNOTATION`` means. An empty value means none."""
     return _named(value.strip(), route, frozenset(used_backends(route.rules))) if value.strip() else frozenset()
 
 
@@ -146,7 +149,7 @@ def _named(value: str, route: Route, used: frozenset[Backend]) -> frozenset[Back
 
 
 def _find_related(used: frozenset[Backend], canary: frozenset[Backend]) -> frozenset[Backend]:
-    """Backends of the same application with the name of a stable version, else those with neither suffix.
+    """Finds the stable backends of the canary's application: those named like stable, else those with neither suffix.
 
     The only other subset of a Service is stable whatever its name is, such as ``production`` or ``v1``.
     """
@@ -159,7 +162,7 @@ def _find_related(used: frozenset[Backend], canary: frozenset[Backend]) -> froze
 
 
 def _only_other(used: frozenset[Backend], canary: frozenset[Backend]) -> frozenset[Backend]:
-    """The only other backend. It is stable if an annotation names the canary."""
+    """The only backend beside the canary's, if there is exactly one. It is stable if an annotation names the canary."""
     rest = used - canary
     return rest if len(rest) == 1 else frozenset()
 
@@ -181,6 +184,7 @@ class StableReplacements:
         self._declared_subsets: dict[Service, str] = {}
         for one in sorted(one for one in backends.stable if one.subset):
             self._declared_subsets.setdefault(one.key, one.subset)
+
         self._used_by_name: dict[Service, Backend] = {}
         self._used_subsets: defaultdict[Service, list[str]] = defaultdict(list)
         for one in _used_in_rules(route, {one.key for one in backends.stable} | backends.shared):
@@ -188,12 +192,14 @@ class StableReplacements:
                 self._used_by_name.setdefault((one.namespace, base_name(one.service)), one)
                 if one.subset:
                     self._used_subsets[one.key].append(one.subset)
+
         canary = whole_services(backends.canary) | backends.shared
         known = {one for one in backends.stable if not one.subset and one.key not in canary}
         self._known = sorted(one for one in known if not local or one.namespace == local)
         self._known_by_name: dict[Service, Backend] = {}
         for one in self._known:
             self._known_by_name.setdefault((one.namespace, base_name(one.service)), one)
+
         self._mixed_by_name: dict[Service, Backend] = {}
         for namespace, service in sorted(backends.mixed_services):
             if not local or namespace == local:
@@ -201,7 +207,8 @@ class StableReplacements:
                 self._mixed_by_name.setdefault((namespace, base_name(service)), Backend(namespace, service, subset))
 
     def find(self, canary: Backend, beside: Backend | None = None) -> Backend | None:
-        """``beside`` is the stable backend of the same rule, if there is one."""
+        """Finds the stable replacement of a canary backend. ``beside`` is the same rule's stable backend, if it has
+        one."""
         if Backend(canary.namespace, canary.service) in self._backends.canary:
             key = canary.namespace, base_name(canary.service)
             only = self._known[0] if len(self._known) == 1 else None

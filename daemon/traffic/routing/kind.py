@@ -42,10 +42,10 @@ from daemon.util.parsing.pointers import join_pointer
 
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 MANIFEST = "manifest"
-"""Key of ``OriginalValue.replaced_with``: ``hash_manifest`` at the time of Pullback's write."""
+"""The key of ``OriginalValue.replaced_with`` that holds ``hash_manifest`` at the time of Pullback's write."""
 HANDED_OVER = "f:pullback.dev/handed-over"
-"""In ``managedFields``: the manager has got values from Pullback that it has not applied. No object has this field, so
-the manager's next apply removes it from the entry."""
+"""A field in ``managedFields`` that says that the manager has got values from Pullback that it has not applied. No
+object has this field, so the manager's next apply removes it from the entry."""
 
 # -- fields that all route objects have
 
@@ -53,10 +53,10 @@ the manager's next apply removes it from the entry."""
 def read_metadata(
     kind: str, document: Mapping[str, Any], *, managed_field: str = "f:spec", managed_annotations: Iterable[str] = ()
 ) -> dict[str, Any]:
-    """Fields of ``Route`` that do not depend on the kind. Missing or unreadable fields are empty.
+    """Reads the fields of ``Route`` that do not depend on the kind. Missing or unreadable fields are empty.
 
-    ``managed_field`` is the field whose managers count as writers, for example ``f:metadata/f:annotations``. So do
-    the managers of the annotations with the names ``managed_annotations``.
+    ``managed_field`` is the field whose managers count as writers, for example ``f:metadata/f:annotations``. So do the
+    managers of the annotations with the names ``managed_annotations``.
     """
     paths = [managed_field.split("/"), *(["f:metadata", "f:annotations", f"f:{key}"] for key in managed_annotations)]
     metadata = mapping(document.get("metadata"))
@@ -125,7 +125,10 @@ def _writers(managed: object, paths: Sequence[Sequence[str]]) -> tuple[str, ...]
 
 
 def _applied_fields(managed: object, roots: Iterable[str]) -> frozenset[str]:
-    """Every kind has its weights within three levels, as in ``/spec/weighted/services``."""
+    """The JSON Pointers of the fields below ``roots`` that a server-side apply has set, to a depth of three.
+
+    Every kind has its weights within three levels, as in ``/spec/weighted/services``.
+    """
     entries = map(mapping, sequence(managed))
     applies = (mapping(entry.get("fieldsV1")) for entry in entries if entry.get("operation") == "Apply")
     paths: list[tuple[str, ...]] = []
@@ -155,10 +158,10 @@ def _owns(entry: Mapping[str, Any], path: Iterable[str]) -> bool:
 # -- route kinds
 
 MAX_BACKENDS = 2_000
-"""Backends and mirrors that Pullback reads of one object. ``Route.problem`` reports that a larger object was not read
-completely."""
+"""The most backends and mirrors that Pullback reads of one object. ``Route.problem`` reports that a larger object was
+not read completely."""
 TOO_LARGE = f"it has more than {MAX_BACKENDS} backends"
-"""``Route.problem`` of such an object."""
+"""The ``Route.problem`` of an object with more than ``MAX_BACKENDS`` backends."""
 
 
 class RouteKind(Protocol):
@@ -196,7 +199,7 @@ class RouteKind(Protocol):
         ...
 
     def patch(self, route: Route, plan: RoutePlan) -> RoutePatch | None:
-        """The plan as a JSON Patch, tests first. ``None`` if nothing changes."""
+        """Converts the plan to a JSON Patch, tests first. ``None`` if nothing changes."""
         ...
 
     def pending_reason(self, route: Route) -> str:
@@ -229,7 +232,7 @@ def read_hostnames(names: Iterable[str]) -> frozenset[str]:
 
 
 def host_fields(names: Iterable[str]) -> dict[str, Any]:
-    """``hostnames`` and ``wildcard_hosts`` of a ``Route``."""
+    """Builds the fields ``hostnames`` and ``wildcard_hosts`` of a ``Route``."""
     hosts = read_hostnames(names)
     wildcards = frozenset(host for host in hosts if "*" in host)
     return {"hostnames": hosts - wildcards, **({"wildcard_hosts": wildcards} if wildcards else {})}
@@ -244,7 +247,7 @@ PROTOCOL_HEADER = re.compile(
 
 
 def has_match_for_all(matches: object, user_fields: Iterable[str]) -> bool:
-    """``Rule.is_for_all`` for a list of alternative matches.
+    """Whether one of a rule's alternative matches selects no users, which is ``Rule.is_for_all``.
 
     A match selects users by one of the ``user_fields``, or by a header that not every client sends.
     """
@@ -253,7 +256,8 @@ def has_match_for_all(matches: object, user_fields: Iterable[str]) -> bool:
 
 
 def _has_user_header(match: Mapping[str, Any]) -> bool:
-    """Istio has a map by name, and the Gateway API a list."""
+    """Whether a match names a header that not every client sends. Istio has a map by name, and the Gateway API a
+    list."""
     headers = match.get("headers")
     names = [*mapping(headers), *(text(mapping(header).get("name")) for header in sequence(headers))]
     return not all(map(PROTOCOL_HEADER.fullmatch, names))
@@ -265,7 +269,7 @@ def limit_entries(entries: Sequence[Any]) -> Sequence[Any]:
 
 
 def select_fields(entry: object, names: Iterable[str]) -> dict[str, Any]:
-    """These fields of an entry, without absent ones."""
+    """Returns the fields ``names`` of an entry, without absent ones."""
     return {name: value for name in names if (value := mapping(entry).get(name)) is not None}
 
 
@@ -318,7 +322,7 @@ class PatchBuilder:
         return hash_manifest(self._route)
 
     def test(self, path: str, value: Any) -> None:
-        """The patch fails unless ``path`` has this value. ``None`` means that the field is absent."""
+        """Makes the patch fail unless ``path`` has this value. ``None`` means that the field is absent."""
         self._tests.setdefault(path, PatchOperation("test", path, value))
 
     def write(self, op: str, path: str, value: Any = None) -> None:

@@ -25,7 +25,10 @@ from daemon.util.parsing.lenient import mapping, sequence
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class LimitedWeights:
-    """``copies`` must be stored before ``patch`` is written. They replace all earlier copies of the route's weights."""
+    """The writes that limit a route's weights. ``copies`` must be stored before ``patch`` is written.
+
+    They replace all earlier copies of the route's weights.
+    """
 
     copies: tuple[OriginalValue, ...]
     patch: RoutePatch | None
@@ -41,13 +44,15 @@ def limit_weights(
     may_rise: bool,
     by_rule: Mapping[str, float] | None = None,
 ) -> LimitedWeights:
-    """``stored`` are the earlier copies. Without ``may_rise``, no rule gets more than it has.
+    """Plans the writes that give each rule the lower of its owner's weight and ``limit``.
 
-    ``by_rule`` is ``TrafficLimit.rules``.
+    ``stored`` are the earlier copies. Without ``may_rise``, no rule gets more than it has. ``by_rule`` is
+    ``TrafficLimit.rules``.
     """
     finder = RuleFinder(route)
     earlier = {finder.find(copy): copy for copy in stored if copy.is_weights and copy.route == route.ref}
     manifest = hash_manifest(route)
+
     copies = []
     targets = []
     for split in planner.find_splits(route, backends):
@@ -58,6 +63,7 @@ def limit_weights(
             copy = None
         if copy is not None and _is_applied_since(copy, route, split):
             copy = None
+
         owned = split.weights if copy is None else list(copy.value["weights"])
         highest = limit if by_rule is None else min(limit, by_rule.get(name_rule(route.ref, rule.path), 0.0))
         wanted = _apply_limit(split, owned, highest if may_rise else min(highest, present))
@@ -66,18 +72,19 @@ def limit_weights(
             # The write can fail, so the copy stays valid with the present percentage too.
             percents = {split.percent(weights) for weights in (split.weights, wanted) if weights != owned}
             copies.append(_with_state(copy or _new_copy(route, rule, split, now), percents, manifest))
+
     patch = build_patch(route, planner.plan_splits(route, targets))
     return LimitedWeights(tuple(copies), patch)
 
 
 def read_percent(copy: OriginalValue) -> float:
-    """What the owner has given the canary in this rule."""
+    """The percentage that the owner has given the canary in the rule of this copy."""
     percent = mapping(copy.value).get("percent")
     return float(percent) if isinstance(percent, int | float) else 0.0
 
 
 def read_time(copy: OriginalValue) -> datetime.datetime | None:
-    """When Pullback has found these weights in the rule."""
+    """When Pullback has found the weights of this copy in the rule."""
     return formats.parse_time(mapping(copy.value).get("at"))
 
 

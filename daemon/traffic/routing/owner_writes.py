@@ -27,7 +27,10 @@ def has_new_manifest(route: Route, original: OriginalValue) -> bool:
 
 
 def is_applied_on_server(route: Route, rule: Rule) -> bool:
-    """The weights are in the rule's backends, or in an annotation. A manager owns a list of a route as a whole."""
+    """Whether a server-side apply owns the weights of this rule.
+
+    The weights are in the rule's backends, or in an annotation. A manager owns a list of a route as a whole.
+    """
     backend = next((entry.pointer for entry in rule.backends), "")
     return (
         _FROM_FIRST_INDEX.sub("", backend if backend.startswith(rule.pointer) else rule.pointer) in route.applied_fields
@@ -50,7 +53,10 @@ def find_withdrawn(route: Route, originals: Sequence[OriginalValue]) -> Iterator
 
 
 def _is_closed(manifest: Route, rule: Rule | None, original: OriginalValue) -> bool:
-    """A manifest lacks the defaults that the API server adds, so a rule is compared by its place and its Services."""
+    """Whether the applied manifest has the rule as Pullback has closed it.
+
+    A manifest lacks the defaults that the API server adds, so a rule is compared by its place and its Services.
+    """
     if rule is None or rule.closed_by is not ClosedBy.BACKENDS:
         return routes.undo_rollback(manifest, [original]) is not None
     applied = (candidate for candidate in manifest.rules if candidate.path == rule.path)

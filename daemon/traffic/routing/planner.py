@@ -44,9 +44,9 @@ from daemon.util.parsing.lenient import mapping
 FULL_WEIGHT = 100
 """The sum of the weights that the planner writes if the object does not define another sum."""
 UNREAD_PART = "the part that was not read"
-"""``PathWeight.path`` of the rules above a size limit. They count as 100%."""
+"""The ``PathWeight.path`` of the rules above a size limit. They count as 100%."""
 _ROUNDING_PERCENT = 1.0
-"""Rules that got the same percentage can differ by less than this, because their weights are whole numbers."""
+"""The tolerance between rules that got the same percentage. They can differ, because weights are whole numbers."""
 
 
 def plan_zero(route: Route, backends: CanaryBackends) -> tuple[tuple[PathWeight, ...], RoutePlan]:
@@ -87,10 +87,10 @@ def plan_weight(route: Route, backends: CanaryBackends, percent: float) -> Route
 
 
 def plan_next_weight(route: Route, backends: CanaryBackends, percent: float, kept: Collection[str]) -> RoutePlan:
-    """Like ``plan_weight``, but a rule that its owner keeps below another one of the object stays (invariant 20).
+    """Gives the canary ``percent``, but leaves a rule that its owner keeps below another of the object (invariant 20).
 
-    If all rules are at 0%, ``kept`` names those that were lower before.
-    0% and 100% apply to every rule. At 100%, stable is about to take over the version for all requests.
+    If all rules are at 0%, ``kept`` names those that were lower before. 0% and 100% apply to every rule. At 100%,
+    stable is about to take over the version for all requests.
     """
     splits = list(find_splits(route, backends))
     if 0 < percent < FULL_WEIGHT:
@@ -106,7 +106,10 @@ def plan_next_weight(route: Route, backends: CanaryBackends, percent: float, kep
 
 
 def _split_exactly(rule: Rule, split: Split, percent: float) -> list[int]:
-    """With the sum 105, the canary would get 24.76% for 25%, and never reach that stage. The sum then becomes 100."""
+    """The weights that come closest to ``percent``, with the rule's present sum or with the sum 100.
+
+    With the sum 105, the canary would get 24.76% for 25%, and never reach that stage.
+    """
     with_same_sum = split_weights(split.weights, split.roles, percent)
     if Role.OTHER in split.roles or not all(entry.writable for entry in rule.backends):
         return with_same_sum  # the sum is not Pullback's to change
@@ -127,12 +130,12 @@ class Split:
     weights: list[int]
 
     def percent(self, weights: Sequence[int]) -> float:
-        """What the canary gets of the rule's requests with these weights."""
+        """The canary's percentage of the rule's requests with these weights."""
         return round(100 * _canary_fraction(weights, self.roles), 4)
 
     @property
     def shared_percent(self) -> float:
-        """What the canary gets now of the requests that it shares with stable."""
+        """The canary's present percentage of the requests that it shares with stable."""
         places = zip(self.weights, self.roles, strict=True)
         return self.percent([0 if role is Role.OTHER else weight for weight, role in places])
 
@@ -186,6 +189,7 @@ def plan_restore(route: Route, backends: CanaryBackends | None, originals: Itera
             edits.append(RestoreField(rule, original))
         elif rule is not None and original.index < len(route.rules[rule].backends):
             replaced.setdefault(rule, []).append(original)
+
     for index, found in replaced.items():
         _restore_backends(
             index, rule=route.rules[index], originals=found, backends=backends, guards=guards, edits=edits
@@ -206,6 +210,7 @@ def _restore_backends(
     if backends is None:
         edits += [RestoreBackend(index, place, original) for place, original in places.items()]
         return
+
     rest = [place for place in range(len(rule.backends)) if place not in places]
     stable = [place for place in rest if role_of_entry(rule.backends[place], backends) is Role.STABLE]
     weights = _readable_weights(rule)
@@ -214,6 +219,7 @@ def _restore_backends(
             return
     elif any(_written_values(original).get(BACKENDS, 1) != len(places) for original in places.values()):
         return  # other backends of this rule were removed, so the canary would get all its requests
+
     edits += [RestoreBackend(index, place, original) for place, original in places.items()]
     guards += [Guard(index, place, weight=bool(rest)) for place in places]
     if rest and weights and (freed := sum(weights[place] for place in places)):
@@ -254,7 +260,8 @@ class _ZeroPlanner:
         self._changes: dict[str, WeightChange] = {}
         self._replacements: StableReplacements | None = None
         self._ordinary: int | None = None
-        """In Flagger's object, the last rule with the canary. Those before it select requests by a session's cookie."""
+        """In Flagger's object, the index of the last rule with the canary. Earlier ones select requests by a session's
+        cookie."""
 
     def plan(self) -> tuple[tuple[PathWeight, ...], RoutePlan]:
         indexes = self._route.find_rules(self._backends.services)
@@ -264,22 +271,28 @@ class _ZeroPlanner:
             _rule_fraction(rule, found) if Role.CANARY in found else None
             for rule, found in zip(rules, roles, strict=True)
         ]
+
         if self._route.controller_owner == CANARIES.kind:
             named = (index for index, fraction in zip(indexes, fractions, strict=True) if fraction is not None)
             self._ordinary = max(named, default=None)
         opened = (rule for rule, fraction in zip(rules, fractions, strict=True) if fraction)
         open_groups = {rule.group for rule in opened if not self._is_restored(rule)} - {""}
+
         for index, rule, found, fraction in zip(indexes, rules, roles, fractions, strict=True):
             if fraction is not None:
                 self._plan_rule(index, rule, found, fraction, must_close=fraction > 0 or rule.group in open_groups)
             self._plan_mirrors(index, rule)
         if self._route.problem:
             self._add_path(UNREAD_PART, 1.0, weighted=False)
+
         plan = build_plan(self._route, self._guards, self._edits, self._changes.values())
         return tuple(self._paths.values()), plan
 
     def _is_restored(self, rule: Rule) -> bool:
-        """Argo Rollouts restores such a rule of its own object at once. It points the Service at stable instead."""
+        """Whether Argo Rollouts would restore this rule at once if Pullback closed it.
+
+        That applies to a rule of its own object. Argo Rollouts points the Service at stable instead.
+        """
         return rule.closed_by is ClosedBy.KIND and self._route.controller_owner == ROLLOUTS.kind
 
     def _plan_rule(self, index: int, rule: Rule, roles: Sequence[Role], fraction: float, *, must_close: bool) -> None:
@@ -302,7 +315,7 @@ class _ZeroPlanner:
             self._add_change(rule.path, fraction)
 
     def _close(self, index: int, rule: Rule, roles: Sequence[Role], weights: Sequence[int]) -> bool:
-        """Returns ``False`` if no stable backend can take over the requests."""
+        """Plans the edits that close one rule. Returns ``False`` if no stable backend can take over the requests."""
         canary = [place for place, role in enumerate(roles) if role is Role.CANARY]
         stable = [place for place, role in enumerate(roles) if role is Role.STABLE]
         receivers = stable
@@ -360,6 +373,7 @@ class _ZeroPlanner:
         freed = sum(weights[place] for place in canary)
         wanted = FULL_WEIGHT if _is_undefined(rule) else weights[largest] + freed
         targets[largest] = min(wanted, rule.weight_semantics.largest)
+
         replaced = set(receivers) if roles[receivers[0]] is Role.CANARY else set()  # their backends are guarded already
         for place, target in sorted(targets.items()):
             if place not in replaced or not has_no_others:
@@ -396,7 +410,10 @@ class RuleFinder:
             self._by_place.setdefault((rule.section, rule.index), place)
 
     def find(self, original: OriginalValue) -> int | None:
-        """By name, else by position, and only if the match is unchanged: a position alone could be another rule."""
+        """Finds the index of the original's rule by name, else by position.
+
+        The match must be unchanged, because a position alone could be another rule.
+        """
         at_place = self._by_place.get((original.section, original.rule))
         named = self._by_name.get((original.section, original.rule_name), []) if original.rule_name else []
         # Names need not be unique: among rules of one name the position decides.
@@ -405,7 +422,10 @@ class RuleFinder:
         return next((one for one in candidates if one is not None and self._rules[one].match == match), None)
 
     def find_anywhere(self, original: OriginalValue) -> int | None:
-        """Also finds a rule without a name that the rules of another service have moved. Too uncertain for a write."""
+        """Finds the original's rule like ``find``, and also one without a name that another service's rules have moved.
+
+        The result is too uncertain for a write.
+        """
         match = _written_values(original).get("match")
         unnamed = self._by_name.get((original.section, ""), ())
         found = self.find(original)
@@ -432,7 +452,7 @@ def _rule_fraction(rule: Rule, roles: Sequence[Role]) -> float:
 
 
 def _readable_weights(rule: Rule) -> list[int] | None:
-    """``None`` if a weight is unreadable."""
+    """The weights of a rule's backends. ``None`` if one of them is unreadable."""
     weights = [one for one in rule.weights if one is not None]
     return weights if len(weights) == len(rule.weights) else None
 

@@ -7,14 +7,14 @@ from daemon.model.route import Backend, OriginalValue, Route, Rule, WeightChange
 from daemon.model.weights import AllZero
 
 BACKEND = "backend"
-"""``OriginalValue.field`` of a replaced backend."""
+"""The ``OriginalValue.field`` of a replaced backend."""
 BACKENDS = "backends"
 """Key of ``OriginalValue.replaced_with``: how many backends the rule had, if it had several."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Guard:
-    """The write fails if this backend, and optionally its weight, has changed since the object was read."""
+    """Makes a write fail if this backend, and optionally its weight, has changed since the object was read."""
 
     rule: int
     backend: int
@@ -25,7 +25,7 @@ class Guard:
 class SetWeight:
     """Writes the weight of a backend that is not the only one of its rule.
 
-    ``rule`` and ``backend`` are indexes in ``Route.rules`` and ``Rule.backends``, here and below.
+    As in all edits, ``rule`` and ``backend`` are indexes in ``Route.rules`` and ``Rule.backends``.
     """
 
     rule: int
@@ -46,7 +46,7 @@ class ReplaceBackend:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class RemoveMirror:
-    """``mirror`` is an index in ``Rule.mirrors``."""
+    """Removes a mirror from a rule. ``mirror`` is an index in ``Rule.mirrors``."""
 
     rule: int
     mirror: int
@@ -54,7 +54,7 @@ class RemoveMirror:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class CloseRule:
-    """The route kind ends a rule that is ``ClosedBy.KIND``."""
+    """Lets the route kind end a rule that is ``ClosedBy.KIND``."""
 
     rule: int
 
@@ -85,9 +85,9 @@ class RoutePlan:
 
     guards: tuple[Guard, ...] = ()
     edits: tuple[Edit, ...] = ()
-    """A route kind can apply them one by one, also if mirrors and backends are in the same list. No edit moves an entry
-    that a later edit changes: first come backends and weights, then removed mirrors from last to first, then restored
-    mirrors from first to last."""
+    """The edits, in an order in which a route kind can apply them one by one, also if mirrors and backends are in the
+    same list. No edit moves an entry that a later edit changes: first come backends and weights, then removed mirrors
+    from last to first, then restored mirrors from first to last."""
     changes: tuple[WeightChange, ...] = ()
 
 
@@ -115,8 +115,11 @@ def _edit_position(edit: Edit) -> tuple[int, int]:
 
 
 def _keep_equal_parts(route: Route, edits: Iterable[Edit]) -> tuple[list[Guard], list[SetWeight]]:
-    """If each backend gets the same part because all weights are 0, the first weight that is written ends this. So the
-    weights of the other backends of the rule are written too."""
+    """Returns the guards and edits that keep the parts of the other backends in a rule whose weights are all 0.
+
+    Each backend of such a rule gets the same part until the first weight is written. So the weights of the others are
+    written too.
+    """
     written: dict[int, set[int]] = {}
     for edit in edits:
         if isinstance(edit, SetWeight) and _has_equal_parts(route.rules[edit.rule]):

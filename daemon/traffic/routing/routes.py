@@ -27,7 +27,7 @@ def parse(kind: str, document: Mapping[str, Any], cluster_domain: str) -> Route:
 
 
 def build_patch(route: Route, plan: RoutePlan) -> RoutePatch | None:
-    """The plan in the format of the route's kind. ``None`` if nothing changes."""
+    """Converts a plan to a patch in the format of the route's kind. ``None`` if nothing changes."""
     return ROUTE_KINDS[route.ref.kind].patch(route, plan) if plan.edits else None
 
 
@@ -65,7 +65,7 @@ def plan_next_weight(
 
 
 def plan_rule_weights(route: Route, backends: CanaryBackends, percents: Mapping[str, float]) -> RoutePatch | None:
-    """Like ``plan_weight``, with a percentage for each ``name_rule``. Other rules do not change."""
+    """The patch that gives each rule in ``percents`` its percentage, by ``name_rule``. Other rules do not change."""
     targets = [
         (split, planner.split_weights(split.weights, split.roles, percent))
         for split in planner.find_splits(route, backends)
@@ -92,7 +92,7 @@ def preview(route: Route, operations: Iterable[PatchOperation]) -> Route:
 
 
 def add_tests(route: Route, patch: RoutePatch) -> RoutePatch:
-    """The patch with a test of each value that it changes.
+    """Returns the patch with a test of each value that it changes.
 
     The API server rejects it if another client has changed one of these values since ``route`` was read.
     """
@@ -155,7 +155,7 @@ def _build_tests(route: Route, operations: Iterable[PatchOperation]) -> Iterator
 
 
 def apply_patch(document: Mapping[str, Any], operations: Sequence[PatchOperation]) -> dict[str, Any]:
-    """The document after the operations.
+    """Returns the document after the operations of a JSON Patch.
 
     Raises LookupError, TypeError or ValueError if an operation does not fit. Parts that no operation writes to are
     shared with the given document.
@@ -174,6 +174,7 @@ def apply_patch(document: Mapping[str, Any], operations: Sequence[PatchOperation
                 copies[id(child)] = child
             parent = child
         _apply_operation(parent, last, operation)
+
     result = holder[""]
     if not isinstance(result, Mapping):
         raise TypeError("the result is not an object")
@@ -192,6 +193,7 @@ def _apply_operation(parent: Any, last: str, operation: PatchOperation) -> None:
         if parent.get(last) is not None:  # an API server treats an absent value as null
             raise ValueError(f"{operation.path} exists")
         return
+
     current = parent[_key(parent, last)]
     match operation.op:
         case "test":

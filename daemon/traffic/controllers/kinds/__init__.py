@@ -13,7 +13,7 @@ NO_CONTROLLER: RolloutController = NoController()
 _BY_REPLICAS: RolloutController = ByReplicas()
 _ALL: tuple[RolloutController, ...] = (Flagger(), ArgoRollouts(), NO_CONTROLLER)
 CONTROLLERS: Mapping[Controller, RolloutController] = {one.traits.name: one for one in _ALL}
-"""In the order of preference: if two objects describe canaries of the same name, the first controller counts."""
+"""The controllers in the order of preference: if two objects describe canaries of the same name, the first counts."""
 
 
 def controller_of(canary: Canary) -> RolloutController:

@@ -48,9 +48,10 @@ from daemon.traffic.routing.kinds import ROUTE_KINDS
 from daemon.util.parsing import formats
 
 _RESTARTABLE_KINDS = frozenset({"deployment", "daemonset"})
-"""kubectl cannot restart the third kind of target, a Service of Kubernetes or Knative."""
+"""The kinds of target that kubectl can restart. The third kind is a Service of Kubernetes or Knative."""
 _FAIL_PATCH = '{"status":{"failedChecks":1000000}}'
-"""Above any threshold, and below the number that Pullback writes itself and takes back without a rollback."""
+"""The patch with which a person makes Flagger fail a release. The number is above any threshold, and below the one that
+Pullback writes itself and takes back without a rollback."""
 _DEFAULT_INTERVAL_SECONDS = 60.0
 _SHORTEST_INTERVAL_SECONDS = 10.0
 
@@ -86,11 +87,13 @@ class Flagger:
         # Flux removes the fields of every manager whose name begins with "kubectl". The failed revision would return.
         if canary.can_be_from_flux:
             restart += " --field-manager=flux-client-side-apply"
+
         patch = f"kubectl patch canaries.flagger.app {canary.ref.name} -n {canary.ref.namespace} --type merge -p "
         fail = (
             f"kubectl patch canaries.flagger.app {canary.ref.name} -n {canary.ref.namespace} --subresource=status "
             f"--type merge -p {shlex.quote(_FAIL_PATCH)}"
         )
+
         return ControllerCommands(
             stop=(),
             stop_unread=(fail,) if canary.is_under_analysis and not canary.is_told_to_fail else (),
@@ -103,7 +106,10 @@ class Flagger:
         )
 
     def follow_start(self, canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
-        """During an analysis, the status no longer names the ConfigMaps and Secrets of the stable version."""
+        """Corrects the start of the analysis, and carries the digests of stable's configuration over from ``known``.
+
+        During an analysis, the status no longer names the ConfigMaps and Secrets of the stable version.
+        """
         is_promoted = known.phase in PRIMARY_CHANGING
         stable = known.config_digests if is_promoted else known.stable_config_digests
         if stable and not canary.stable_config_digests:
@@ -112,7 +118,7 @@ class Flagger:
         return correct_analysis_start(canary, known, now)
 
     def find_promotion(self, canary: Canary, revisions: Sequence[CanaryRevision]) -> Promotion | None:
-        """In the phase ``Succeeded``, the last transition is the promotion."""
+        """Finds the promotion of the canary's revision. In the phase ``Succeeded``, it is the last transition."""
         if canary.phase is not CanaryPhase.SUCCEEDED or canary.analysis_started_at is None:
             return None
         return Promotion(canary.analysis_started_at, find_gate_opening(canary, revisions))
@@ -121,7 +127,10 @@ class Flagger:
         return canary.phase is CanaryPhase.FAILED
 
     def describe_unread_paths(self, canary: Canary, routes: Sequence[Route]) -> str:
-        """Without ``spec.provider``, a flag of Flagger selects the provider. Only a route of Flagger shows which."""
+        """Names the canary's provider if ``routes`` has none of its route objects.
+
+        Without ``spec.provider``, a flag of Flagger selects the provider. Only a route of Flagger shows which.
+        """
         local = (one for one in routes if one.ref.namespace == canary.ref.namespace)
         created = CANARIES.kind, canary.service
         # An object that is read only in part can lead to the canary in its other part.
@@ -143,34 +152,39 @@ class Flagger:
         return None if canary.phase is CanaryPhase.UNKNOWN else float(canary.status_weight)
 
     def reports_zero(self, canary: Canary) -> bool:
-        """Flagger writes the routes and removes the pods before it writes the phase."""
+        """Whether Flagger has failed the canary. It writes the routes and removes the pods before it writes the
+        phase."""
         return canary.phase is CanaryPhase.FAILED and not canary.promotion_failed
 
     def reports_no_pods(self, canary: Canary) -> bool:
         return canary.workload_kind != DEPLOYMENT and self.reports_zero(canary)
 
     def stable_services(self, canary: Canary) -> frozenset[Service]:
-        """The Service without a suffix selects the stable pods too. With ingress-nginx, clients use it."""
+        """The stable Services, and the one without a suffix, which selects the same pods. With ingress-nginx, clients
+        use that one."""
         return frozenset(one.key for one in canary.backends.stable) | canary.backends.shared
 
     def can_stop(self, canary: Canary) -> bool:
         return WebhookType.CONFIRM_TRAFFIC_INCREASE in canary.webhook_types | canary.hold_webhook_types
 
     def enforce(self, canary: Canary, limit: TrafficLimit, weight: float, _now: datetime.datetime) -> Enforcement:
-        """The closed gates stop Flagger. It reads its route, so from 0% it continues with its first step."""
+        """Lowers a weight above the limit, and notes a hold. The closed gates stop Flagger itself.
+
+        Flagger reads its route, so from 0% it continues with its first step.
+        """
         has_begun = canary.revision and canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}
         held_at = HeldAt(canary.run) if has_begun and limit.blocker is not None and self.can_stop(canary) else None
         return Enforcement(held_at, None if limit.permits(weight) else limit.weight)
 
     def needs_abort(self, _canary: Canary, *, is_stable_ready: bool) -> bool:  # noqa: ARG002
-        """Flagger learns of a rollback through its webhook."""
+        """Always false, because Flagger learns of a rollback through its webhook."""
         return False
 
     def wait_before_zero(self, _snapshot: CanarySnapshot, _canary: Canary) -> Wait | None:
         return None
 
     def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
-        """Nothing is scaled down before the phase ``Failed``.
+        """Plans the next step for the canary's pods. Nothing is scaled down before the phase ``Failed``.
 
         Flagger treats an empty Deployment as ready. If it cannot reach its rollback webhook once, it would promote the
         empty canary and scale the stable version to 0.
@@ -180,6 +194,7 @@ class Flagger:
             return _plan_before_failed(state, cleanup, canary)
         if canary.promotion_failed or not state.routes_at_zero:
             return Wait()  # the canary can be the only healthy version, or still has traffic
+
         if canary.workload_kind != "Deployment":
             detail = f"a {canary.workload_kind} has no replicas, and Flagger has stopped it"
             return finish_cleanup(state, cleanup, CleanupState.KEPT, detail)
@@ -191,6 +206,7 @@ class Flagger:
             return finish_cleanup(
                 state, cleanup, CleanupState.DONE, "Flagger reports Failed and the canary has 0 replicas"
             )
+
         # Flagger scales the canary down once, when it fails. Another client has scaled it up after that.
         if cleanup.scaled_down >= MAX_SCALE_DOWNS:
             return stop_scaling(state, cleanup, workload)
@@ -200,7 +216,10 @@ class Flagger:
         return wait_for_evidence(state) or ScaleCanaryToZero(state.record.canary, workload)
 
     def skips_analysis_first(self, canary: Canary) -> bool:
-        """Flagger then completes an interrupted revert. During an analysis, it would promote the present canary."""
+        """Whether the analysis is skipped first, so that Flagger completes an interrupted revert.
+
+        That is safe only in the phase ``Succeeded``. During an analysis, Flagger would promote the present canary.
+        """
         return canary.phase is CanaryPhase.SUCCEEDED
 
     def plan_revert(self, state: RevertState) -> RevertStep:
@@ -209,6 +228,7 @@ class Flagger:
         if canary.promotion_failed:
             # All requests go to the pods of the target, and Flagger ignores a version that was stable before.
             return wait_for_rollout(state)
+
         if has_ended(canary, state.workload):
             if skipped is not None:
                 return RestoreAnalysis()
@@ -219,6 +239,7 @@ class Flagger:
                 return Failed(f"Deployment {canary.stable_workload} has 0 replicas; scale it to its usual number")
             missing = state.pending_stable_rollout
             return Wait(f"{canary.stable_workload}: {missing}") if missing else Finished()
+
         if skipped is None or not state.skips_analysis:
             if canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION} and not state.workload.replicas:
                 # Flagger scales its target up only at the start of a release (invariant 9).
@@ -230,7 +251,10 @@ class Flagger:
         return canary.analysis_skipped is not None
 
     def has_revert_stalled(self, state: RevertState, now: datetime.datetime) -> bool:
-        """Flagger does not run, Pullback does not answer its confirm-rollout webhook, or its next pass is far off."""
+        """Whether the revert cannot wait for Flagger.
+
+        Flagger does not run, Pullback does not answer its confirm-rollout webhook, or its next pass is far off.
+        """
         canary = state.canary
         workload = state.workload
         revert = state.workload.revert
@@ -239,6 +263,7 @@ class Flagger:
             return False
         if canary.tracked_configs and revert.was_deployed and not revert.replaced_content:
             return False  # the templates differ only in a checksum
+
         interval = formats.duration_or_default(canary.analysis_interval, _DEFAULT_INTERVAL_SECONDS)
         is_slow = interval > _SHORTEST_INTERVAL_SECONDS
         # Ready pods show that the version still starts. A primary that is stuck would block the next fix.
@@ -253,9 +278,9 @@ class Flagger:
 
 
 def count_early_pods(state: RevertState) -> int:
-    """The pods that a revert starts itself, because Flagger's first pass can be a whole interval away. Otherwise 0.
+    """Returns how many pods a revert starts itself, because Flagger's first pass can be a whole interval away.
 
-    Flagger would start as many, and copies their number to the primary.
+    Flagger would start as many, and copies their number to the primary. The result is 0 if the revert starts none.
     """
     canary = state.canary
     workload = state.workload
@@ -282,9 +307,11 @@ def _plan_before_failed(state: CleanupInput, cleanup: Cleanup, canary: Canary) -
         return Wait()
     if canary.progress_deadline == SHORT_DEADLINE_SECONDS:
         return Wait()  # an earlier change is not restored yet, or the deadline is already short
+
     left = state.options.shorten_progress_deadline_after - (state.now - zeroed_at).total_seconds()
     if left > 0:
         return Wait(seconds=left)
+
     changed = dataclasses.replace(cleanup, deadline_override=DeadlineOverride(canary.progress_deadline, state.now))
     detail = (
         "pods are not ready, so Flagger does not call its rollback webhook: "

@@ -59,14 +59,15 @@ class NoController:
         return ControllerCommands(stop=(), retry="", promote="", inspect_stable=inspect)
 
     def follow_start(self, canary: Canary, _known: Canary, _now: datetime.datetime) -> Canary:
-        """The discovery keeps the start of a known revision. This keeps the end of its requests."""
+        """Notes on a canary at 0% when its requests have ended. The discovery keeps the start of a known revision."""
         if canary.phase is not CanaryPhase.AT_ZERO or canary.revision != _known.revision:
             return canary
         ended_at = _now if _known.phase is CanaryPhase.PROGRESSING else _known.observed_traffic_end
         return dataclasses.replace(canary, observed_traffic_end=ended_at)
 
     def find_promotion(self, canary: Canary, revisions: Sequence[CanaryRevision]) -> Promotion | None:
-        """Only the revision record shows that the stable Deployment has taken over the canary's version."""
+        """Finds the promotion in the revision record, which alone shows that stable has taken over the canary's
+        version."""
         promoted = (canary.revision, RevisionPhase.PROMOTED)
         record = next((one for one in revisions if (one.revision, one.phase) == promoted), None)
         if canary.phase is not CanaryPhase.AT_ZERO or record is None or record.promoted_at is None:
@@ -82,7 +83,7 @@ class NoController:
         return False
 
     def describe_unread_paths(self, canary: Canary, _routes: Sequence[Route]) -> str:
-        """The route objects define this canary, so it has no others."""
+        """Empty if the canary has Services: the route objects define it, so it has no other paths."""
         return "" if canary.services else "unknown Services"
 
     def reported_weight(self, _canary: Canary) -> float | None:
@@ -117,14 +118,17 @@ class NoController:
             return finish_cleanup(state, cleanup, CleanupState.KEPT, "cleanup.policy is keep")
         if not state.routes_at_zero:
             return Wait()
+
         if state.needed_pods:
             return finish_cleanup(state, cleanup, CleanupState.KEPT, state.needed_pods)
+
         # If a Service selects the pods of both versions, zero cannot be proved before the canary pods are deleted.
         # In an outage, a proof by Prometheus would take too long.
         if timeline.proved_at is None and not (state.shared_paths or state.is_urgent):
             return Wait()
         if wait := wait_for_data_plane(state):
             return wait
+
         if workload is None and not canary.workload:
             return finish_cleanup(
                 state, cleanup, CleanupState.KEPT, "the Deployment of its pods is unknown (pullback.dev/workload)"
@@ -136,6 +140,7 @@ class NoController:
             return finish_cleanup(state, cleanup, CleanupState.KEPT, detail)
         if cleanup.scaled_down >= MAX_SCALE_DOWNS:
             return stop_scaling(state, cleanup, workload)
+
         ended_requests = f"the requests of {state.shared_paths} to the canary" if state.shared_paths else ""
         return (
             wait_for_evidence(state)
@@ -150,7 +155,7 @@ class NoController:
         return wait_for_rollout(state)
 
     def promotes_revert(self, _canary: Canary) -> bool:
-        """A revert changes the stable Deployment, not the canary."""
+        """Always false, because a revert changes the stable Deployment, not the canary."""
         return False
 
     def has_revert_stalled(self, _state: RevertState, _now: datetime.datetime) -> bool:
@@ -187,7 +192,10 @@ class ByReplicas(NoController):
 
     @override
     def plan_cleanup(self, state: CleanupInput, cleanup: Cleanup, canary: Canary) -> CleanupStep:
-        """The rollback itself removes the pods. Nothing restores them, because that would raise the traffic."""
+        """Ends the cleanup once the canary is at 0%, because the rollback itself removes the pods.
+
+        Nothing restores them, because that would raise the traffic.
+        """
         if state.record.timeline.zeroed_at is None:
             return Wait()
         return finish_cleanup(state, cleanup, CleanupState.DONE, f"{canary.workload} has 0 replicas")

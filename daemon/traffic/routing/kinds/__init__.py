@@ -14,7 +14,10 @@ from daemon.traffic.routing.kinds.traefik import INGRESS_ROUTES, TRAEFIK_SERVICE
 
 
 def index_kinds(*kinds: RouteKind) -> dict[str, RouteKind]:
-    """Raises ValueError if two entries have one Kubernetes kind, because only one of them would read its objects."""
+    """Indexes route kinds by their Kubernetes kind.
+
+    Raises ValueError if two entries have the same one, because only one of them would read its objects.
+    """
     table: dict[str, RouteKind] = {}
     for kind in kinds:
         if table.setdefault(kind.kind, kind) is not kind:
@@ -38,6 +41,6 @@ FLAGGER_PROVIDERS: frozenset[str] = frozenset().union(*(kind.flagger_providers f
 
 
 def describe_kinds() -> str:
-    """``Istio, the Gateway API, … or Contour``"""
+    """Names all route kinds for a message: ``Istio, the Gateway API, … or Contour``."""
     *names, last = dict.fromkeys(kind.display_name for kind in ROUTE_KINDS.values())
     return f"{', '.join(names)} or {last}"

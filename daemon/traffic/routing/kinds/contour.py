@@ -24,7 +24,8 @@ from daemon.util.parsing.lenient import mapping, sequence, text
 
 _WEIGHTS = WeightSemantics(default=0, all_zero=AllZero.EQUAL_PARTS)
 _REFERENCE = ("name", "port", "mirror")
-"""With ``mirror``, a patch fails if its backend has become a mirror, for which weight 0 means all requests."""
+"""The fields of an entry that a patch tests. With ``mirror`` among them, it fails if its backend has become a mirror,
+for which weight 0 means all requests."""
 
 
 class HttpProxies:
@@ -100,6 +101,7 @@ def _rule(section: str, index: int, path: str, pointer: str, body: Mapping[str, 
             )
         else:
             backends.append(WeightedBackend(backend, weight, at, select_fields(entry, _REFERENCE)))
+
     conditions = body.get("conditions")
     is_for_all = not any(map(_selects_users, sequence(conditions)))
     return Rule(
@@ -116,14 +118,18 @@ def _rule(section: str, index: int, path: str, pointer: str, body: Mapping[str, 
 
 
 def _selects_users(condition: object) -> bool:
-    """A request must fulfil all conditions of a rule. Every ordinary request fulfils one such as ``notpresent``."""
+    """Whether a condition selects users. One such as ``notpresent`` does not, because every ordinary request fulfills
+    it.
+
+    A request must fulfill all conditions of a rule.
+    """
     header, query = (mapping(mapping(condition).get(field)) for field in ("header", "queryParameter"))
     operators = query.keys() | (() if PROTOCOL_HEADER.fullmatch(text(header.get("name"))) else header.keys())
     return not operators.isdisjoint({"present", "exact", "contains", "prefix", "suffix", "regex"})
 
 
 def _is_mirror(section: str, entry: object) -> bool:
-    """Contour ignores ``mirror`` in ``tcpproxy``."""
+    """Whether an entry of ``services`` is a mirror. Contour ignores ``mirror`` in ``tcpproxy``."""
     return section == "routes" and mapping(entry).get("mirror") is True
 
 
@@ -133,7 +139,8 @@ class _Patcher(BackendPatcher):
 
     @override
     def _restore_mirror(self, rule: Rule, original: OriginalValue) -> None:
-        """Contour rejects a route with two mirrors, so a mirror that a person has added in the meantime stays alone."""
+        """Restores a removed mirror, unless a person has added another one: Contour rejects a route with two
+        mirrors."""
         if original.field == "services" and _is_mirror(rule.section, original.value) and not rule.mirrors:
             current = mapping(self._route.spec["routes"][rule.index]).get("services")
             self._restore_entry(rule, f"{rule.pointer}/services", current, original)

@@ -36,7 +36,7 @@ _WEIGHTS = WeightSemantics(default=1, largest=1_000_000)
 _REFERENCE = ("group", "kind", "namespace", "name", "port")
 """The fields of an entry that identify its backend."""
 _CORE_GROUPS = (None, "", "core")
-"""Linkerd also accepts the name ``core`` for the API group of a Service."""
+"""The names of a Service's API group. Linkerd also accepts ``core``."""
 _BACKEND_FILTERS = re.compile(r"backendRefs\[(\d{1,5})\]\.filters")
 
 
@@ -66,7 +66,7 @@ class GatewayRoutes:
         return _Patcher(route).patch(plan)
 
     def pending_reason(self, route: Route) -> str:
-        """The gateways that have not applied this generation, with reasons. Empty if all have.
+        """Names the gateways that have not applied this generation, with reasons. Empty if all have.
 
         A route without a status stays pending, because the API does not show what its gateway does. Only metrics can
         prove that its traffic is 0.
@@ -87,7 +87,8 @@ HTTP_ROUTES = GatewayRoutes(
     flagger_providers=frozenset({"gatewayapi:v1", "gatewayapi:v1beta1"}),
     argo_routers={"argoproj-labs/gatewayAPI": "gatewayapi:v1"},
 )
-"""``gatewayapi`` without a version is missing: Flagger treats it as unknown and writes Istio objects."""
+"""The route kind ``HTTPRoute``. Its providers lack ``gatewayapi`` without a version, because Flagger treats that as
+unknown and writes Istio objects."""
 GRPC_ROUTES = GatewayRoutes("GRPCRoute", (Resource(_GROUP, "v1", "grpcroutes", "GRPCRoute"),))
 
 
@@ -106,6 +107,7 @@ def read_reference_grant(document: Mapping[str, Any]) -> ReferenceGrant:
         for one in map(mapping, sequence(spec.get("from")))
         if targets
     )
+
     return ReferenceGrant(
         namespace=text(metadata.get("namespace")),
         name=text(metadata.get("name")),
@@ -159,8 +161,10 @@ def _backend(native: Mapping[str, Any], namespace: str) -> Backend | None:
 
 
 def _mirrors(body: Mapping[str, Any], entries: Any, path: str, pointer: str, namespace: str) -> Iterator[Mirror]:
-    """Mirrors of the rule and of its backends. A backend's mirror counts whatever the weight of the backend, because
-    the next change of weights can activate it."""
+    """Yields the mirrors of a rule and of its backends.
+
+    A backend's mirror counts whatever the weight of the backend, because the next change of weights can activate it.
+    """
     yield from _filter_mirrors(
         holder=body,
         field="filters",
@@ -251,6 +255,7 @@ class _Patcher(BackendPatcher):
             )
         ):
             return
+
         holder = self._route.spec[_SECTION][rule.index]
         pointer = rule.pointer
         backend = _BACKEND_FILTERS.fullmatch(original.field)
@@ -290,7 +295,7 @@ def _describe_pending(parent: Mapping[str, Any], route: Route) -> str:
 
 
 def _parent_key(reference: object, route: Route) -> tuple[str, ...]:
-    """Kind, namespace, name and listener."""
+    """Identifies a route's parent by kind, namespace, name and listener."""
     kind, namespace, name, section = (
         text(mapping(reference).get(one)) for one in ("kind", "namespace", "name", "sectionName")
     )
@@ -298,12 +303,12 @@ def _parent_key(reference: object, route: Route) -> tuple[str, ...]:
 
 
 def _is_current_parent(key: tuple[str, ...], current: set[tuple[str, ...]]) -> bool:
-    """A reference without a listener means all listeners."""
+    """Whether the parent ``key`` is among the ``current`` ones. A reference without a listener means all listeners."""
     return any(key[:3] == one[:3] and (key[3] == one[3] or "" in {key[3], one[3]}) for one in current)
 
 
 def _parent_name(parent: Mapping[str, Any], route: Route) -> str:
-    """``Gateway infra/public, listener https (example.net/gateway-controller)``"""
+    """Names a parent for a message: ``Gateway infra/public, listener https (example.net/gateway-controller)``."""
     kind, namespace, name, section = _parent_key(parent.get("parentRef"), route)
     named = f"{kind} {namespace}/{name or '?'}{f', listener {section}' if section else ''}"
     return f"{named} ({text(parent.get('controllerName')) or 'unnamed controller'})"

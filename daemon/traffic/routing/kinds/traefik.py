@@ -27,7 +27,7 @@ from daemon.util.parsing.lenient import mapping, sequence, text
 _REFERENCE = ("kind", "namespace", "name", "port")
 _WEIGHTED = WeightSemantics()
 _ONLY_BACKEND = WeightSemantics(all_zero=AllZero.EQUAL_PARTS)
-"""Outside of a weighted list, Traefik ignores the weight."""
+"""The weight semantics of a backend outside of a weighted list, where Traefik ignores the weight."""
 _HOST = re.compile(r"\bHost\([`\"]([^`\"]{1,253})[`\"]")
 _QUOTED = re.compile(r'`[^`]*`|"[^"]*"')
 _USER_MATCHER = re.compile(r"(?<!!)\b(Headers?(Regexp)?|Query(Regexp)?|ClientIP)\([^()]*\)")
@@ -108,9 +108,10 @@ def _ingress_rules(spec: Mapping[str, Any], namespace: str) -> Iterator[Rule]:
 
 
 def _is_for_all(match: str) -> bool:
-    """Evaluates the expression for a request that has not opted in: each matcher of users is 0, and every other is 1.
+    """Whether a rule's ``match`` applies to a request that has not opted in.
 
-    ``Host(`a`) && (Header(`b`, `c`) || Query(`d`))`` becomes ``1&&(0||0)``, and then ``1&&0``.
+    Each matcher of users counts as 0, and every other as 1. ``Host(`a`) && (Header(`b`, `c`) || Query(`d`))`` becomes
+    ``1&&(0||0)``, and then ``1&&0``.
     """
     expression = _QUOTED.sub("", _PROTOCOL_MATCHER.sub("Protocol(``", match[:_MAX_MATCH_LENGTH]))
     expression = _OTHER_MATCHER.sub("1", _USER_MATCHER.sub("0", "".join(expression.split())))

@@ -34,5 +34,5 @@ class Ingresses:
         return (_ALB if _ALB.has_parsed(route) else _NGINX).patch(route, plan)
 
     def pending_reason(self, route: Route) -> str:
-        """ingress-nginx reports nothing about the configuration of an Ingress."""
+        """Why an AWS load balancer may not have applied the object. Empty for ingress-nginx, which reports nothing."""
         return _ALB.pending_reason(route) if _ALB.has_parsed(route) else ""

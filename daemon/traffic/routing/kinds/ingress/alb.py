@@ -38,7 +38,8 @@ _USE_ANNOTATION = "use-annotation"
 _MANAGED_BY_ARGO = "rollouts.argoproj.io/managed-alb-annotations"
 _WEIGHTS = WeightSemantics(largest=alb_actions.MAX_WEIGHT, all_zero=AllZero.UNDEFINED)
 _UNKNOWN_REST = WeightedBackend(None, "unknown")
-"""Ends the rule of a rejected action. With an unreadable weight, the rule counts as 100% and gets no patch."""
+"""The entry that ends the rule of a rejected action. With its unreadable weight, the rule counts as 100% and gets no
+patch."""
 
 
 class AlbIngresses:
@@ -48,16 +49,18 @@ class AlbIngresses:
     argo_routers: ClassVar[Mapping[str, str]] = {"alb": "alb"}
 
     def parse(self, document: Mapping[str, Any], cluster_domain: str) -> Route | None:
-        """``None`` unless a path runs an action that leads to a Service."""
+        """Parses an Ingress. Returns ``None`` unless a path runs an action that leads to a Service."""
         metadata = mapping(document.get("metadata"))
         if not any(_ACTION in key for key in mapping(metadata.get("annotations"))):
             return None
+
         annotations = string_map(metadata.get("annotations"))
         paths = list_paths(mapping(document.get("spec")), text(metadata.get("namespace")))
         used = _find_used_actions(annotations, paths)
         forwarding = [one for one in used if any(group.service for group in one.action.groups)]
         if not forwarding:
             return None
+
         # Items of a list from the API server have no apiVersion.
         common = read_metadata(
             INGRESSES.kind,
@@ -70,6 +73,7 @@ class AlbIngresses:
         if len(paths) > MAX_BACKENDS:
             fields["problem"] = TOO_LARGE  # many paths to one action are one rule
         hosts = itertools.chain(list_hosts(common["spec"]), *(one.conditions.hosts for one in forwarding))
+
         return Route(
             **common,
             **fields,
@@ -87,7 +91,10 @@ class AlbIngresses:
         return _Patcher(route).patch(plan)
 
     def pending_reason(self, route: Route) -> str:
-        """The status has only addresses. But one invalid action keeps the controller from applying the whole object."""
+        """Names the first invalid action, which keeps the controller from applying the whole object.
+
+        The status cannot tell more, because it has only addresses.
+        """
         used = _find_used_actions(route.annotations, list_paths(route.spec, route.ref.namespace))
         problems = (f"{one.name} is invalid: {one.action.problem}" for one in used if one.action.problem)
         return next(problems, "")
@@ -117,7 +124,7 @@ class _UsedAction:
 
     @property
     def name(self) -> str:
-        """Without the prefix if it is the default one."""
+        """The name of the action's annotation, without the prefix if that is the default one."""
         return self.key.removeprefix(f"{_DEFAULT_PREFIX}/")
 
     def to_rule(self) -> Rule:
@@ -156,9 +163,9 @@ def _find_used_actions(annotations: Mapping[str, str], paths: Iterable[IngressPa
 
 
 def _plain_rules(paths: Sequence[IngressPath]) -> Iterator[Rule]:
-    """The paths that name a Service.
+    """Yields a rule for each path that names a Service.
 
-    One that precedes another with the same host and path selects users, or the later one would get no request. Its
+    A path that precedes another with the same host and path selects users, or the later one would get no request. Its
     conditions cannot tell: they belong to the name of the Service, which a rollback replaces.
     """
     last = {_name_place(path): path for path in paths}
@@ -228,10 +235,13 @@ class _Patcher(BackendPatcher):
 
     @override
     def _restore_mirror(self, rule: Rule, original: OriginalValue) -> None:
-        """An action has none."""
+        """Does nothing, because an action has no mirrors."""
 
     def _set_reference(self, rule: Rule, place: int, native: Mapping[str, Any]) -> None:
-        """Ignores a value that is no reference, because a stored original could be forged."""
+        """Points a target group at the Service and port of ``native``.
+
+        It ignores a value that is no reference, because a stored original could be forged.
+        """
         if text(native.get("name")) and type(native.get("port")) in {int, str}:
             self._values[rule.section][place, alb_actions.SERVICE] = native["name"]
             self._values[rule.section][place, alb_actions.PORT] = native["port"]

@@ -23,9 +23,11 @@ from daemon.util.parsing.lenient import mapping, sequence, text
 
 MAX_WEIGHT = 999
 SERVICE = "servicename"
+"""The field of a target group that names its Service, in lower case."""
 PORT = "serviceport"
+"""The field of a target group that has its Service's port, in lower case."""
 WEIGHT = "weight"
-"""The fields of a target group, in lower case."""
+"""The field of a target group that has its weight, in lower case."""
 
 _TARGET_GROUPS = ("forwardconfig", "targetgroups")
 _NUMBER = re.compile(r"[0-9]{1,9}")
@@ -39,14 +41,14 @@ type _Place = tuple[str | int, ...]
 @dataclasses.dataclass(frozen=True, slots=True)
 class TargetGroup:
     service: str
-    """Empty for a group outside the cluster."""
+    """The name of the group's Service. Empty for a group outside the cluster."""
     port: int | str | None = None
     weight: object = None
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Action:
-    """An action that redirects or answers by itself has no target groups."""
+    """The content of an annotation ``actions.NAME``. An action that redirects or answers by itself has no groups."""
 
     groups: tuple[TargetGroup, ...] = ()
     is_sticky: bool = False
@@ -55,7 +57,7 @@ class Action:
 
 
 def read_action(annotation: str) -> Action:
-    """Never raises."""
+    """Parses an annotation ``actions.NAME``. It never raises: an invalid action has a ``problem``."""
     try:
         action = _fold(json_reader.loads(annotation))
     except json_reader.MalformedJsonError as error:
@@ -101,11 +103,11 @@ class Conditions:
 
     selects_users: bool = False
     hosts: tuple[str, ...] = ()
-    """The rule also serves these."""
+    """Further hosts that the rule serves."""
 
 
 def read_conditions(annotation: str) -> Conditions:
-    """Never raises. Unreadable conditions select no users."""
+    """Parses an annotation ``conditions.NAME``. It never raises: unreadable conditions select no users."""
     try:
         conditions = list(map(_fold, limit_entries(sequence(json_reader.loads(annotation)))))
     except json_reader.MalformedJsonError:
@@ -124,7 +126,7 @@ def _selects_users(condition: Mapping[str, Any]) -> bool:
 
 
 def edit_action(annotation: str, values: Mapping[tuple[int, str], int | str]) -> str:
-    """The text of a valid action with other values, by the index of a target group and the name of its field."""
+    """Returns the text of a valid action with other ``values``, whose keys are a target group's index and a field."""
     tokens = dict(_locate_values(annotation))
     edits = [(tokens[*_TARGET_GROUPS, *place], value) for place, value in values.items()]
     parts: list[str] = []
@@ -137,7 +139,7 @@ def edit_action(annotation: str, values: Mapping[tuple[int, str], int | str]) ->
 
 
 def _locate_values(document: str) -> Iterator[tuple[_Place, re.Match[str]]]:
-    """Each string, number and literal of a valid JSON document."""
+    """Yields each string, number and literal of a valid JSON document, with its place."""
     place: list[Any] = []  # in an object, the last part is None until the name of the next field is read
     for token in _TOKEN.finditer(document):
         match token[0]:

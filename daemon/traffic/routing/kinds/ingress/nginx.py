@@ -72,6 +72,7 @@ class NginxIngresses:
         )
         # Pullback never removes a weight, so an absent one is the owner's way to write 0.
         common["applied_fields"] |= {_pointer(canary.key(WEIGHT)) for canary in canaries if not canary.text(WEIGHT)}
+
         namespace = common["ref"].namespace
         spec = common["spec"]
         paths = list_paths(spec, namespace)
@@ -80,6 +81,7 @@ class NginxIngresses:
         fields["size"] = max(fields["size"], len(paths))
         if len(paths) > MAX_BACKENDS:
             fields["problem"] = TOO_LARGE  # many paths to one Service are few rules in a canary Ingress
+
         return Route(
             **common,
             **fields,
@@ -107,7 +109,7 @@ class CanaryAnnotations:
         return self.annotations.get(self.key(name))
 
     def text(self, name: str) -> str:
-        """Empty if the annotation is absent."""
+        """The value of the annotation ``name``. Empty if it is absent."""
         return self.annotations.get(self.key(name), "")
 
     def path(self, name: str) -> str:
@@ -120,7 +122,10 @@ class CanaryAnnotations:
 
     @property
     def weight(self) -> int:
-        """An unreadable weight counts as 100%, because a running controller can still apply the previous weight."""
+        """The canary's weight, from 0 to ``total``.
+
+        An unreadable weight counts as 100%, because a running controller can still apply the previous weight.
+        """
         stated = _integer(self.text(WEIGHT))
         return self.total if stated is None else min(max(stated, 0), self.total)
 
@@ -140,7 +145,7 @@ def _canary_annotations(annotations: Mapping[str, str]) -> Iterator[CanaryAnnota
 
 
 def _integer(value: str) -> int | None:
-    """An empty value is 0."""
+    """Parses the number in an annotation. An empty value is 0, and an unreadable one is None."""
     if not value:
         return 0
     return int(value) if _INTEGER.fullmatch(value) else None
@@ -155,12 +160,15 @@ def find_main_backends(route: Route, canary: Collection[Backend], others: Iterab
 
 
 def _name_place(path: IngressPath) -> tuple[str, str, bool]:
-    """ingress-nginx also compares ``pathType``, and reads ``ImplementationSpecific`` as ``Prefix``."""
+    """Identifies a path by its host, its text and whether it is exact.
+
+    ingress-nginx also compares ``pathType``, and reads ``ImplementationSpecific`` as ``Prefix``.
+    """
     return text(path.match.get("host")), text(path.match.get("path", "/")), path.match.get("pathType") == "Exact"
 
 
 def _canary_rules(canaries: list[CanaryAnnotations], paths: Iterable[IngressPath]) -> Iterator[Rule]:
-    """For each Service and prefix, the rules that the annotations define. They close together.
+    """Yields the rules that the canary annotations define, for each Service and prefix. They close together.
 
     The requests that the weight does not give to the canary go to the main Ingress, which another object defines.
     """
@@ -321,6 +329,7 @@ class _Patcher:
         before = mapping(original.value).get(key)
         if current != mapping(original.replaced_with).get(key) or current == before:
             return
+
         prefix, _, name = key.rpartition("/")
         if name not in {HEADER, COOKIE, SESSIONS, MIRROR} or not isinstance(before, str | None):
             return
@@ -329,6 +338,7 @@ class _Patcher:
             if canary is None:
                 return
             self._builder.test(_pointer(canary.key("canary")), canary.value("canary"))
+
         if self._route.annotations:
             self._builder.test(_pointer(key), current)
         else:

@@ -47,7 +47,7 @@ class IngressPath:
 
 
 def list_paths(spec: Mapping[str, Any], namespace: str) -> list[IngressPath]:
-    """The paths up to the size limit, and one more if the object exceeds it."""
+    """Lists the paths of an Ingress up to the size limit, and one more if the object exceeds it."""
     return list(itertools.islice(_all_paths(spec, namespace), MAX_BACKENDS + 1))
 
 
@@ -63,6 +63,7 @@ def _all_paths(spec: Mapping[str, Any], namespace: str) -> Iterator[IngressPath]
             match={},
             backend=Backend(namespace, service),
         )
+
     index = 0
     for place, rule in enumerate(sequence(spec.get("rules"))):
         host = mapping(rule).get("host")
@@ -122,7 +123,8 @@ class PathPatcher:
         self._builder.write("replace", rule.pointer, edit.original.value)
 
     def _refer_to(self, service: Mapping[str, Any], replacement: Backend) -> dict[str, Any]:
-        """It keeps the port, unless the object uses the other Service only on other ports."""
+        """Builds the reference to ``replacement``. It keeps the port, unless the object uses that Service only on
+        others."""
         if replacement not in self._ports:
             rules = map(self._route.rules.__getitem__, self._route.find_rules([replacement.key]))
             ports = (mapping(one.native.get("service")).get("port") for rule in rules for one in rule.backends)
