@@ -23,13 +23,16 @@ _CLUSTER = re.compile(r'envoy_cluster_name="([^"]*)"')
 _STATUS = re.compile(r'envoy_response_code="(\d+)"')
 _DOTTED = re.compile(r"envoy_cluster_(\w{1,253})_rule_(\d+)(?:_backend_(\d+))?_(upstream_rq\w*)")
 _UNTIMED = frozenset({"101", "502", "503", "504"})
-"""Envoy has no duration for a WebSocket, and for the errors that it reports itself."""
+"""The statuses for which Envoy records no duration: that of a WebSocket, and the errors that it reports itself."""
 _PAUSE_SECONDS = 10.0
-"""Losses from a longer time between two reads belong to no measurement."""
+"""If two reads are further apart than this, the losses between them belong to no measurement."""
 
 
 def repair_name(line: str) -> str:
-    """Envoy ends the label of a cluster at the first dot of a route's name, and puts the rest in the metric's name."""
+    """Returns the series with the right names of its metric and its cluster.
+
+    Envoy ends the label of a cluster at the first dot of a route's name, and puts the rest in the metric's name.
+    """
     name, brace, labels = line.partition("{")
     if (dotted := _DOTTED.fullmatch(name)) is None:
         return line
@@ -58,8 +61,11 @@ class Lost(NamedTuple):
 
 
 class Totals(NamedTuple):
-    """Of one cluster. ``begun`` requests lack a retry, ``answered`` ones have a status, and ``timeable`` ones a status
-    with which a complete answer gets a duration. ``succeeded`` ones have no error status."""
+    """The request counts of one Envoy cluster.
+
+    ``begun`` requests do not include retries, ``answered`` ones have a status, and ``timeable`` ones a status with
+    which a complete answer gets a duration. ``succeeded`` ones have no error status.
+    """
 
     begun: float = 0.0
     answered: float = 0.0
@@ -70,14 +76,14 @@ class Totals(NamedTuple):
 
     @property
     def lost(self) -> Lost:
-        """If the histogram has all answers."""
+        """The lost requests, on the assumption that the histogram has all answers."""
         return Lost(
             max(0.0, self.begun - self.answered - self.active), max(0.0, self.timeable - self.active - self.timed)
         )
 
 
 def read_totals(lines: Mapping[str, Iterable[str]]) -> dict[str, Totals]:
-    """By cluster. ``lines`` are the series of each metric."""
+    """Returns the totals by cluster. ``lines`` are the series of each metric."""
     parts = defaultdict[str, defaultdict[str, float]](lambda: defaultdict(float))
     for name in (COUNTER, *TOTALS):
         for line in lines.get(name, ()):
@@ -121,8 +127,11 @@ class _Growth(NamedTuple):
 
 
 class _Cluster(NamedTuple):
-    """``reported`` of the incomplete answers are in the counters. ``share`` of the new successes become further ones.
-    ``succeeded_at_flush``: the successes when the histogram was last updated."""
+    """What is known of the losses of one Envoy cluster.
+
+    ``reported`` of the incomplete answers are in the counters. ``share`` of the new successes become further ones.
+    ``succeeded_at_flush`` are the successes when the histogram was last updated.
+    """
 
     last: Totals = Totals()
     given_up: _Growth = _Growth()
@@ -150,6 +159,7 @@ class _Cluster(NamedTuple):
         # An update of the histogram since the last read has all answers that had ended before that read.
         untimed = self.last.timeable - self.last.active - totals.timed if is_flushed else -math.inf
         incomplete = self.incomplete.add(untimed, totals.timeable - totals.timed)
+
         share = self.share
         succeeded_at_flush = self.succeeded_at_flush
         if is_flushed:
@@ -157,6 +167,7 @@ class _Cluster(NamedTuple):
             share = min(1.0, (incomplete.grown - self.reported) / max(1.0, totals.succeeded - succeeded_at_flush))
             succeeded_at_flush = totals.succeeded
         reported = min(incomplete.grown, self.reported + share * (totals.succeeded - self.last.succeeded))
+
         return _Cluster(
             last=totals,
             given_up=given_up,
@@ -173,15 +184,18 @@ class LostRequests:
     def __init__(self) -> None:
         self._clusters: dict[str, _Cluster] = {}
         self._has_flushed = False
-        """Since the last pause."""
+        """Whether Envoy has updated its histograms since the last long pause between two reads."""
         self.read_at = -math.inf
 
     def add(self, totals: Mapping[str, Totals], now: float) -> dict[str, Lost]:
-        """By cluster. ``now`` is the beginning of the read."""
+        """Takes the totals of one read, and returns the losses so far by cluster. ``now`` is the beginning of the
+        read."""
         if now < self.read_at:
             return self._count()  # a later read has overtaken it, so its lower counters are no restart
+
         has_paused = now - self.read_at > _PAUSE_SECONDS
         self.read_at = now
+
         # A cluster is new, or starts at 0 again, when its backend gets a weight.
         known = {
             name: cluster
@@ -190,6 +204,7 @@ class LostRequests:
         }
         # Envoy updates all histograms together. That of a canary does not change if none of its answers ends.
         is_flushed = not has_paused and any(totals[name].timed > cluster.last.timed for name, cluster in known.items())
+
         self._clusters = {}
         self._has_flushed = not has_paused and (self._has_flushed or is_flushed)
         for name, current in totals.items():

@@ -17,11 +17,11 @@ from daemon.util import errors
 _COUNTERS = "filter=istio_requests_total"
 _WITH_HISTOGRAMS = "filter=istio_request(s_total%7C_duration_milliseconds)"
 _FLUSH_SECONDS = 5.0
-"""Envoy updates its histograms no more often."""
+"""The shortest time between two reads of a proxy's histograms. Envoy updates them no more often."""
 _AFTER_ERROR_SECONDS = 60.0
 _KEPT_SECONDS = 300.0
 _MAX_NAMED = 60
-"""The histograms of more Services are too large, too."""
+"""The most Services whose histograms are requested by name. Those of more Services make the answer too large again."""
 
 type _Counters = Mapping[Service, RequestCounters]
 
@@ -34,11 +34,11 @@ class _Known:
     cost: ReadCost = dataclasses.field(default_factory=ReadCost)
     due_at: float = -math.inf
     has_too_many: bool = False
-    """The read of all its histograms has failed."""
+    """Whether the read of all histograms of the proxy has failed."""
 
 
 class IstioHistograms:
-    """Between two reads of a histogram, the counters have the last one."""
+    """Decides which reads of an Istio proxy include its histograms. The other reads get the last known histograms."""
 
     def __init__(self) -> None:
         self._known: dict[tuple[str, str], _Known] = {}
@@ -51,21 +51,27 @@ class IstioHistograms:
         read: Callable[[str], Awaitable[tuple[_Counters, float]]],
         released: Collection[str] = (),
     ) -> _Counters:
-        """``read`` returns the counters at a URL, and the seconds that the answer took. A ``url`` that does not ask for
+        """Returns the counters of a proxy, with new histograms if they are due.
+
+        ``read`` returns the counters at a URL, and the seconds that the answer took. A ``url`` that does not ask for
         Istio's counter is read as it is. A gateway with too many histograms is asked only for those of the Services
-        with the ``released`` names."""
+        with the ``released`` names.
+        """
         if _COUNTERS not in url:
             return (await read(url))[0]
+
         now = asyncio.get_running_loop().time()
         if now - self._cleaned_at > _KEPT_SECONDS:
             self._known = {key: one for key, one in self._known.items() if now - one.due_at < _KEPT_SECONDS}
             self._cleaned_at = now
+
         known = self._known.get((pod, url), _Known())
         named = released if known.has_too_many else ()
         if now < known.due_at or len(named) > _MAX_NAMED:
             found, _ = await read(url)
             timed = {key: _with_histogram(found[key], known.counters[key]) for key in known.counters if key in found}
             return ChainMap(timed, found) if timed else found  # type: ignore[arg-type]  # nobody writes to it
+
         with contextlib.suppress(errors.ExternalError, TimeoutError):
             found, seconds = await read(url.replace(_COUNTERS, _write_filter(named)))
             cost = known.cost.add(seconds)
@@ -73,6 +79,8 @@ class IstioHistograms:
             due_at = now + max(_FLUSH_SECONDS, cost.seconds / EXTRA_SHARE)
             self._known[pod, url] = _Known(kept, cost, due_at, has_too_many=bool(named))
             return found
+
+        # The read with histograms has failed, but the much smaller page of the counters can still succeed.
         found, _ = await read(url)
         can_ask_for_fewer = bool(released) and not named
         self._known[pod, url] = _Known(
@@ -82,7 +90,10 @@ class IstioHistograms:
 
 
 def _write_filter(services: Collection[str]) -> str:
-    """In Envoy's own name of a series, the labels follow the metric. In old releases of Istio, they come first."""
+    """Returns the query for the counters, and for the histograms of ``services``, or of all Services if it is empty.
+
+    In Envoy's own name of a series, the labels follow the metric. In old releases of Istio, they come first.
+    """
     if not services:
         return _WITH_HISTOGRAMS
     names = "|".join(re.sub("[^a-z0-9-]", ".", name) for name in sorted(services))

@@ -13,7 +13,7 @@ _END_OF_LIMIT = '"} '
 
 
 def find_lines(page: str, name: str) -> list[str]:
-    """The series of one metric. Here and below, the ``page`` begins with a line break."""
+    """Returns the series of one metric. ``page`` must begin with a line break."""
     start = name + "{"
     return [line for line in _cut_part(page, "\n" + start).split("\n") if line.startswith(start)]
 
@@ -28,7 +28,8 @@ def split_value(line: str) -> tuple[str, str]:
 
 
 def find_histograms(page: str, name: str) -> Iterator[tuple[str, str]]:
-    """The labels of each series of a histogram, and a short text with its numbers for ``read_histogram``."""
+    """Yields the labels of each series of a histogram, and a short text with its numbers for ``read_histogram``.
+    ``page`` must begin with a line break."""
     bucket = f"\n{name}_bucket{{"
     total = f"\n{name}_sum{{"
     part = _cut_part(page, f"\n{name}_") + "\n"
@@ -56,14 +57,14 @@ def read_histogram(numbers: str) -> Iterator[tuple[str, float]]:
 
 
 def _find_by_line(part: str, name: str) -> Iterator[tuple[str, str]]:
-    """For another order of lines or labels, and for exemplars."""
+    """The slow path of ``find_histograms``, for another order of lines or labels, and for exemplars."""
     for line in (*find_lines(part, f"{name}_bucket"), *find_lines(part, f"{name}_sum")):
         labels, bound, value = split_series(line)
         yield labels.removesuffix(',le=""'), f"{bound}{_END_OF_LIMIT}{value}"
 
 
 def _cut_part(page: str, start: str) -> str:
-    """From the first line with this ``start`` to the last one."""
+    """Returns the part of the page from the first line with this ``start`` to the last one."""
     if (first := page.find(start)) < 0:
         return ""
     end = page.find("\n", page.rfind(start) + 1)

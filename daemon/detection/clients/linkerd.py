@@ -21,7 +21,7 @@ Answer = tuple[int | None, int]
 
 
 def count_answers(lines: str) -> Counter[Answer]:
-    """Without those to probes."""
+    """Counts the inbound answers in a sidecar's series by port and status, without the answers to probes."""
     counted = Counter[Answer]()
     for port, status, number in _ANSWERS.findall(lines):
         counted[int(port), int(status)] += int(number)
@@ -37,7 +37,7 @@ class OwnReads:
         self._counted = Counter[Answer]()
         """All answers on the last page."""
         self._own = Counter[Answer]()
-        """Pullback's part of these."""
+        """The part of ``_counted`` that answered Pullback's own reads."""
         self._last_seconds = self._own_seconds = 0.0
 
     def add(self, port: int | None, status: int, seconds: float) -> None:
@@ -45,7 +45,10 @@ class OwnReads:
         self._last_seconds = seconds
 
     def subtract(self, counters: RequestCounters, counted: Counter[Answer]) -> RequestCounters:
-        """``counters`` and ``counted`` are from the same page. The result never falls while they rise."""
+        """Returns ``counters`` without Pullback's own reads. The result never falls while they rise.
+
+        ``counters`` and ``counted`` must be from the same page.
+        """
         # Only what the sidecar has counted is subtracted, because the port of the metrics can bypass it.
         shown = self._pending & (counted - self._counted)
         self._pending = self._pending - shown

@@ -18,13 +18,15 @@ from daemon.monitoring.request_metrics.families import Outcome, find_outcome
 
 HEADERS = {"User-Agent": f"pullback/{__version__}", "Connection": "close"}
 _TIMEOUT = aiohttp.ClientTimeout(total=15, sock_connect=1)
-"""A sidecar of Pullback accepts each connection, and needs 10 seconds to report that it cannot reach the pod."""
+"""The time limits of a call. A sidecar of Pullback accepts each connection, and needs 10 seconds to report that it
+cannot reach the pod."""
 _MAX_PORT = 65_535
 _MAX_BODY_BYTES = 1024 * 1024
-"""So much is read and dropped, because an application can count a client that leaves earlier as an error."""
+"""So much of a body is read and dropped, because an application can count a client that leaves earlier as an error."""
 _GIVEN_UP = 499
+"""The status with which proxies count a request whose client has left."""
 _NO_STATUS = 0
-"""As proxies count a request whose client has left, and one whose connection has closed."""
+"""The status with which proxies count a request whose connection has closed."""
 
 
 class HttpPodCalls:
@@ -45,6 +47,7 @@ class HttpPodCalls:
     async def probe(self, pod: MeasuredPod, probe: Probe) -> RequestCounters | None:
         if not (url := locate_probe(pod, probe)):
             return None
+
         now = asyncio.get_running_loop().time
         accepted = asyncio.Event()
         began = now()
@@ -63,7 +66,11 @@ class HttpPodCalls:
         return None if _is_from_proxy(response, pod) else count_answer(probe, response.status, now() - began)
 
     async def _admits_pullback(self, pod: MeasuredPod, url: str) -> bool:
-        """Mutual TLS closes a connection too, but then the same port does not answer its readiness path either."""
+        """Whether the pod answers its readiness path on the port of ``url``.
+
+        Mutual TLS closes a connection as a failing application does, but then the same port does not answer this path
+        either.
+        """
         is_same_port = bool(pod.readiness.url) and yarl.URL(pod.readiness.url).port == yarl.URL(url).port
         if pod.has_sidecar or not is_same_port:
             return False
@@ -71,7 +78,7 @@ class HttpPodCalls:
 
 
 def locate_probe(pod: MeasuredPod, probe: Probe) -> str:
-    """The URL. Empty if the pod has no such port."""
+    """Returns the URL of a probe at this pod. It is empty if the pod has no such port."""
     port = int(probe.port) if probe.port.isdigit() else dict(pod.ports).get(probe.port, 0)
     if not (pod.address and 0 < port <= _MAX_PORT):
         return ""
@@ -79,7 +86,7 @@ def locate_probe(pod: MeasuredPod, probe: Probe) -> str:
 
 
 def count_answer(probe: Probe, code: int, seconds: float) -> RequestCounters:
-    """One request, as the counters of a pod would have it."""
+    """Returns the answer to a probe as one request, in the form in which the counters of a pod would have it."""
     labels = {"code": str(code)}
     outcome = find_outcome(labels, ("code",))
     status = name_status(labels, ("code",), outcome, is_grpc=False)

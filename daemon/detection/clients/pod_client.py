@@ -32,30 +32,33 @@ _MAX_PODS = 500
 _MAX_REMEMBERED_PODS = 20_000
 _MAX_LISTED_BYTES = 8 * 1024 * 1024
 _MAX_REMEMBERED_LENGTH = 1500
-"""Users decide how large their pods are, and how long the paths of their probes."""
+"""A pod with a longer ``repr`` is not cached. Users decide how large their pods are, and how long the paths of their
+probes."""
 _MAX_PORT = 65_535
 _SIDECAR = "istio-proxy"
 _SIDECAR_PORT = 15090
 _SIDECAR_PATH = "/stats/prometheus"
 _SIDECAR_FILTER = "istio_requests_total($|.*reporter.destination)"
-"""Envoy returns only metrics whose internal name matches. The labels follow the name, so this leaves out the requests
-that the pod sends. In old releases of Istio, the labels come first."""
+"""Asks an Istio sidecar only for the requests that its pod receives. Envoy returns only metrics whose internal name
+matches. The labels follow the name, so this leaves out the requests that the pod sends. In old releases of Istio, the
+labels come first."""
 _GATEWAY_FILTERS = {
     _SIDECAR_PORT: "istio_requests_total",
     19001: "upstream_rq_([0-9]+|time|total|completed|active|retry|pending_failure_eject)$",
 }
-"""For Istio and Envoy Gateway, by port. Without a filter, Envoy returns a hundred metrics for each backend."""
+"""The filters for the metrics of Istio and Envoy Gateway, by port. Without one, Envoy returns a hundred metrics for
+each backend."""
 _MAX_REASON_LENGTH = 40
 _MAX_PATH_LENGTH = 60
 _OWN_USE = re.compile(r"exceed(s the|ed its) [a-z ]{0,30}limit|request (is|of) [1-9]")
-"""In the kubelet's message about a pod that has used more than its limit or its request."""
+"""Matches the kubelet's message about a pod that has used more than its limit or its request."""
 _LINKERD = "linkerd-proxy"
 _LINKERD_PORT = 4191
 _PROBED_PATH = re.compile(r'"path":"([^"]{1,200})"')
 _PROBED_ADDRESS = re.compile(r"(?:://[^/\s]*|localhost(?::\w+)?|127\.0\.0\.1(?::\w+)?|:\d+)(/[^\s'\";|&]*)?")
-"""In a command. Programs such as curl need no scheme."""
+"""Matches an address and its path in the command of a probe. Programs such as curl need no scheme."""
 _WITHOUT_REQUEST = frozenset({"cat", "ls", "test", "[", "true", "stat", "grep", "pgrep", "pidof", "find"})
-"""Any other command of a probe can send a request."""
+"""The programs that send no request. Any other command of a probe can send one."""
 _PROBE_SECONDS = 10
 """The default of ``periodSeconds``."""
 _STATUS_DELAY = datetime.timedelta(seconds=3)
@@ -67,23 +70,25 @@ _PATH = "prometheus.io/path"
 _SCRAPE = "prometheus.io/scrape"
 _METRICS_PORT = re.compile("metric|prom|monitor|manage|actuator|admin|telemetry")
 _HTTP_PORT = re.compile("(?!.*(https|tls|grpc)).*(http|web|api|app|server).*|")
-"""Names of ports. Others, such as ``postgres``, get no HTTP request."""
+"""Matches the names of ports that can speak plain HTTP. Other ports, such as ``postgres``, get no HTTP request."""
 _MAX_GUESSED_PORTS = 3
 _FRAMEWORK_PATHS = ("/actuator/prometheus", "/q/metrics")
-"""Of Spring and Quarkus."""
+"""The paths at which Spring and Quarkus serve their metrics."""
 
 
 class KubernetesPodClient:
     """Implements ``PodClient``."""
 
     def __init__(self, client: KubernetesClient, *, port: int, path: str, scraped: ScrapedPorts | None = None) -> None:
-        """``port`` replaces the automatic choice; 0: none. ``path`` is that of pods without an annotation."""
+        """``port`` replaces the automatic choice of the metrics port, unless it is 0. ``path`` is the metrics path of
+        pods without an annotation."""
         self._client = client
         self._scraped = scraped
         self._port = port
         self._path = path
         self._known: dict[int, MeasuredPod] = {}
-        """By the hash of their JSON. Decoding it is most of the work of a list, and few pods change."""
+        """The decoded pods, by the hash of their JSON. Decoding it is most of the work of a list, and few pods
+        change."""
 
     async def find_pods(self, canary: Canary, workload: Workload | None, *, stable: bool) -> tuple[MeasuredPod, ...]:
         selector = select_pods(canary, workload, stable=stable)
@@ -102,9 +107,11 @@ class KubernetesPodClient:
     async def _read_page(self, page: Page, namespace: str) -> list[MeasuredPod]:
         if len(self._known) >= _MAX_REMEMBERED_PODS:
             self._known.clear()
+
         by_hash = {hash(bytes(raw)): raw for raw in page.raw_objects}
         pods = [self._known[key] for key in by_hash if key in self._known]
         changed = {key: raw for key, raw in by_hash.items() if key not in self._known}
+
         keys = iter(changed)
         ports = None
         async for item in dataclasses.replace(page, raw_objects=tuple(changed.values())).objects():
@@ -153,6 +160,7 @@ async def find_gateways(client: KubernetesClient, gateways: Sequence[GatewayPods
             continue
         read = parse_readable(functools.partial(_read_gateway, gateway=gateway), pods)
         found.append(sorted(filter(None, read), key=lambda pod: pod.name))
+
     if refusal is not None and not any(found):
         raise refusal
     merged = _merge_entries([*of_gateway for of_gateway in found])
@@ -161,7 +169,8 @@ async def find_gateways(client: KubernetesClient, gateways: Sequence[GatewayPods
 
 
 def _merge_entries(pods: Sequence[MeasuredPod]) -> dict[str, MeasuredPod]:
-    """A pod that several entries select has the endpoint of the first, and serves the namespaces of all."""
+    """Returns each gateway pod once, by name. A pod that several entries select has the endpoint of the first, and
+    serves the namespaces of all."""
     merged: dict[str, MeasuredPod] = {}
     for pod in pods:
         first = merged.get(pod.name, pod)
@@ -172,7 +181,8 @@ def _merge_entries(pods: Sequence[MeasuredPod]) -> dict[str, MeasuredPod]:
 
 @object_parser("Pod")
 def _read_gateway(document: Mapping[str, Any], gateway: GatewayPods) -> MeasuredPod | None:
-    """The administrator has chosen the port, so the pod can have the address of its node."""
+    """Reads a gateway pod from its JSON. The administrator has chosen the port, so the pod can have the address of its
+    node."""
     address = _find_address(document)
     stats_filter = _GATEWAY_FILTERS.get(gateway.port, "") if gateway.path == _SIDECAR_PATH else ""
     url = _url(address, gateway.port, gateway.path, stats_filter) if address is not None else ""
@@ -208,7 +218,8 @@ def _add_application_page(
     path: str,
     scraped_ports: Sequence[int],
 ) -> _Pages:
-    """Follows the ``prometheus.io`` annotations. Without them and without a sidecar, it guesses the page."""
+    """Adds the application's own page, as the ``prometheus.io`` annotations name it. Without them and without a
+    sidecar, it guesses the page."""
     if annotations.get(_SCRAPE) == "false":
         return pages
 
@@ -230,10 +241,11 @@ def read_pod(
     path: str,
     scraped: Mapping[str, Sequence[int]] | None,
 ) -> MeasuredPod | None:
-    """A pod from its JSON. None if it has the address of its node, or does not run and was not evicted for its use.
+    """Reads a pod from its JSON.
 
-    A user who can annotate a pod chooses its port. This must not be a port of the node. ``scraped`` are the ports that
-    Prometheus scrapes, by pod.
+    Returns None if the pod has the address of its node, or does not run and was not evicted for its use. A user who can
+    annotate a pod chooses its port, and this must not be a port of the node. ``scraped`` are the ports that Prometheus
+    scrapes, by pod.
     """
     metadata, spec, status = (document.get(part) or {} for part in ("metadata", "spec", "status"))
     name, namespace = (str(metadata.get(field) or "") for field in ("name", "namespace"))
@@ -300,7 +312,8 @@ def _read_sidecar_variable(containers: Sequence[Mapping[str, Any]], name: str) -
 
 
 def _find_linkerd_port(proxy: Mapping[str, Any]) -> int:
-    """The installation of Linkerd, and an annotation of the pod, can choose another port than the default."""
+    """Returns the admin port of a Linkerd sidecar. The installation of Linkerd, and an annotation of the pod, can
+    choose another port than the default."""
     named = (port["containerPort"] for port in proxy.get("ports") or () if port.get("name") == "linkerd-admin")
     return int(next(named, _LINKERD_PORT))
 
@@ -344,7 +357,10 @@ def _read_restart_sizes(containers: Sequence[Mapping[str, Any]]) -> frozenset[tu
 
 
 def _is_node_lost(conditions: Sequence[Mapping[str, Any]]) -> bool:
-    """For a silent node, Kubernetes changes only ``Ready``. A closed readiness gate has its own reason."""
+    """Whether the conditions show trouble from outside the pod: a silent node, a disruption, or a resize in progress.
+
+    For a silent node, Kubernetes changes only ``Ready``. A closed readiness gate has its own reason.
+    """
     true = {one.get("type") for one in conditions if one.get("status") == "True"}
     is_gated = any(one.get("reason") == "ReadinessGatesNotReady" for one in conditions)
     # A resize that has failed has a reason, and stays in progress.
@@ -364,7 +380,7 @@ def _has_lapsed(conditions: Sequence[Mapping[str, Any]], containers: Sequence[Ma
 
 
 def _find_last_exit(containers: Sequence[Mapping[str, Any]]) -> tuple[str, datetime.datetime | None, int]:
-    """Its reason, its time and its exit code."""
+    """Returns the reason, the time and the exit code of the last exit of any container."""
     ends = [at(one, field, "terminated") for field in ("state", "lastState") for one in containers]
     last = max(filter(None, ends), key=lambda end: str(end.get("finishedAt") or ""), default=None)
     if not last:
@@ -374,7 +390,7 @@ def _find_last_exit(containers: Sequence[Mapping[str, Any]]) -> tuple[str, datet
 
 
 def _is_down(container: Mapping[str, Any]) -> bool:
-    """``restartCount`` rises only when the container starts again."""
+    """Whether a container has ended and not started again. ``restartCount`` rises only when it starts again."""
     state = container.get("state") or {}
     return "terminated" in state or at(state, "waiting", "reason") == "CrashLoopBackOff"
 
@@ -424,7 +440,7 @@ def _can_send_request(command: str) -> bool:
 
 
 def _find_address(document: Mapping[str, Any]) -> _Address | None:
-    """None if the pod does not run."""
+    """Returns the IP address of a pod, or None if the pod does not run."""
     metadata, status = (document.get(part) or {} for part in ("metadata", "status"))
     if status.get("phase") != "Running" or metadata.get("deletionTimestamp"):
         return None
@@ -435,7 +451,7 @@ def _find_address(document: Mapping[str, Any]) -> _Address | None:
 
 
 def _url(address: _Address, port: int, path: str, stats_filter: str = "") -> str:
-    """Empty if the pod's annotations give no usable URL."""
+    """Returns the URL of a path at a pod. It is empty if the pod's annotations give no usable URL."""
     if not 0 < port <= _MAX_PORT:
         return ""
     try:

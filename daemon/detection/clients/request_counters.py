@@ -31,23 +31,23 @@ from daemon.util import errors
 _LABEL = re.compile(r'\s*([a-zA-Z_][a-zA-Z0-9_]*)\s*=\s*"([^"\\]*(?:\\.[^"\\]*)*)"\s*,?\s*')
 _MAX_LIMITS = 200
 _MAX_LINE_LENGTH = 8192
-"""The memory that a regular expression needs for a label grows with its length."""
+"""Longer lines are skipped, because the memory that a regular expression needs for a label grows with its length."""
 _MAX_SERIES = 5000
 _MAX_COUNT = 2.0**53
 _MAX_UNKNOWN = 0.001
-"""A smaller fraction of requests without a known status is left out. Spring reports some for closed connections."""
+"""Requests without a known status are left out up to this fraction. Spring reports some for closed connections."""
 _MAX_CACHED = 50_000
 _OF_PROMETHEUS_NET = "http_requests_received_total"
-"""Other libraries have the same histogram, but not this counter."""
+"""The counter that identifies prometheus-net. Other libraries have the same histogram, but not this counter."""
 _PROXY_COUNTERS = frozenset(family.counter for family in families.PROXY_FAMILIES)
 
 
 class TooManySeriesError(errors.Rejected):
-    """Another endpoint of the pod can have fewer."""
+    """A metric on the page has too many series to add up. Another endpoint of the pod can have fewer."""
 
 
 class _Meaning(NamedTuple):
-    """Of the labels of a series."""
+    """What the labels of a series say about its requests."""
 
     outcome: Outcome
     is_monitoring: bool
@@ -67,12 +67,16 @@ type _Values = list[tuple[str, float | None]]
 """The label ``le`` and the value of each line of one series."""
 
 _meanings: dict[int, _Meaning | None] = {}
-"""By hash, because the labels of a sidecar have a kilobyte. None: malformed, or about other requests."""
+"""The cached meanings of label sets, by hash, because the labels of a sidecar have a kilobyte. None stands for labels
+that are malformed, or about other requests."""
 
 
 def read_counters(text: str, paths: Sequence[str] = (), custom: Sequence[Family] = ()) -> RequestCounters | None:
-    """The sum over all series of one pod, without those of the ``paths`` of probes and metrics. None if no known family
-    is there. ``custom`` families come first. Raises Rejected for too many series, and for unknown statuses."""
+    """Returns the sum over all series of one pod, without those of the ``paths`` of probes and metrics.
+
+    Returns None if the page has no known family. ``custom`` families come first. Raises Rejected for too many series,
+    and for unknown statuses.
+    """
     page = PodPage(paths, custom)
     for _ in page.add("\n" + text.removeprefix("\ufeff")):
         pass
@@ -88,7 +92,7 @@ def list_names(custom: tuple[Family, ...]) -> frozenset[str]:
 
 @functools.cache
 def _index_families(custom: tuple[Family, ...], skipped: tuple[str, ...] = ()) -> Mapping[str, Sequence[Family]]:
-    """By the name of a metric. Several families can have the same histogram."""
+    """Returns the families by the name of each of their metrics. Several families can have the same histogram."""
     found = defaultdict[str, list[Family]](list, {families.LINKERD_REQUESTS: [families.LINKERD]})
     for family in dict.fromkeys((*custom, *families.FAMILIES)):
         for name in {family.counter, family.histogram, _sum_name(family), family.exceptions} - {""}:
@@ -117,23 +121,24 @@ class PodPage:
         self._has_shared_path = not all(map(families.is_only_for_monitoring, paths))
         self._in_progress: float | None = None
         self._lines = Counter[str]()
-        """Their number, by metric."""
+        """The number of lines, by metric."""
         self._series = defaultdict[tuple[Family, str], list[tuple[_Meaning, float]]](list)
-        """By family and metric, without the buckets."""
+        """The meaning and the value of each series, by family and metric, without the buckets."""
         self._buckets = defaultdict[Family, dict[str, float]](dict)
-        """Of the requests of users, by the label ``le``."""
+        """The histogram of the requests of users, by family and by the label ``le``."""
         self._timed = 0.0
         """The requests in the histogram of Linkerd, with probes."""
         self._too_large: dict[Family, str] = {}
-        """The metric that has too many series. The page goes on, because another family can count the requests."""
+        """By family: its metric that has too many series. The parsing goes on, because another family can count the
+        requests."""
         self._declared: set[str] = set()
         self._open_files = math.inf
         self._awaited: tuple[str, ...] = ()
         self._is_prometheus_net = False
         self._has_grpc_calls = False
-        """The metrics that were read count gRPC calls without their status."""
+        """Whether the metrics that were read count gRPC calls without their status."""
         self.has_metrics = False
-        """Of any kind."""
+        """Whether the page has metrics of any kind."""
 
     def add(self, block: str) -> Iterator[None]:
         """Takes a block of ``page_lines``, and yields after each series."""
@@ -149,7 +154,7 @@ class PodPage:
             yield
 
     def _with_labels(self, name: str, lines: list[str]) -> list[str]:
-        """Only the first line of a run can lack them."""
+        """Returns the lines that have labels, and a sum without any. Only the first line of a run can lack them."""
         if not lines or "{" in lines[0]:
             return lines
         self._declared.discard(name)  # without labels, it has no status
@@ -199,11 +204,11 @@ class PodPage:
                 buckets[bound] = buckets.get(bound, 0.0) + value
 
     def count_series(self) -> int:
-        """Those that ``read`` has to add up."""
+        """Returns the number of series that ``read`` has to add up."""
         return sum(map(len, self._series.values()))
 
     def read(self) -> RequestCounters | None:
-        """After the last block."""
+        """Returns the counters of the page, or None if it has no known family. Call it after the last block."""
         if (found := self._read_first(self._custom) or self._read_first(families.PROXY_FAMILIES)) is not None:
             return found
         # An application counts HTTP and gRPC separately, and often serves only its probes over HTTP.
@@ -225,7 +230,8 @@ class PodPage:
         )
 
     def _read_before_first_request(self) -> RequestCounters | None:
-        """If all requests hang, some exporters have only their gauge."""
+        """Returns counters without requests if the page has only a known gauge. If all requests hang, some exporters
+        have nothing else."""
         if not self._awaited:
             return None
         source = SOURCE_SEPARATOR.join(self._awaited)
@@ -233,7 +239,8 @@ class PodPage:
         return RequestCounters(source=source, is_from_application=True, in_progress=in_progress)
 
     def _read_first(self, group: Sequence[Family]) -> RequestCounters | None:
-        """Prefers a family with requests of users. One that is only declared has not counted a request yet."""
+        """Returns the counters of the first usable family of a group. It prefers a family with requests of users. One
+        that is only declared has not counted a request yet."""
         unused = None
         problem = None
         for family in group:
@@ -248,6 +255,7 @@ class PodPage:
                 return found
             if unused is None and family.counter in self._lines:
                 unused = found
+
         if problem is not None:
             raise problem
         declared = (self._read(family) for family in group if family.counter in self._declared)
@@ -260,6 +268,7 @@ class PodPage:
         is_application = family not in families.PROXY_FAMILIES
         if not series and (not is_application or family.counter in self._lines):
             return None
+
         counts = dict.fromkeys(Outcome, 0.0)
         other_rejected = 0.0
         of_users = []
@@ -272,10 +281,12 @@ class PodPage:
         counts[Outcome.FAILED] += sum(value for _, value in self._series[family, family.exceptions])
         if counts.pop(Outcome.UNKNOWN) > _MAX_UNKNOWN * sum(counts.values()):
             raise errors.Rejected(families.describe_unknown_status(family))
+
         buckets = self._count_buckets(family)
         sums = self._series[family, _sum_name(family)]
         durations = [(one, value * family.seconds) for one, value in sums if not one.is_monitoring]
         duration = sum(seconds for _, seconds in durations)
+
         # Istio merges the metrics of the application with its own.
         gauge = self._in_progress if family in families.HTTP_FAMILIES or family is families.ISTIO else None
         has_paths = any(meaning.has_path for meaning, _ in series) and not self._has_shared_path
@@ -302,7 +313,7 @@ class PodPage:
         )
 
     def _count_buckets(self, family: Family) -> dict[float, float]:
-        """By limit in seconds."""
+        """Returns the histogram of a family, by the limit of each bucket in seconds."""
         buckets: dict[float, float] = {}
         for bound, value in self._buckets[family].items():
             limit = _number(bound) * family.seconds
@@ -311,7 +322,10 @@ class PodPage:
         return buckets
 
     def _count_unanswered(self, family: Family) -> float:
-        """Probes are in both counts. The histogram has a stream from its first byte, the counter only at its end."""
+        """Returns how many requests Linkerd has begun and not answered.
+
+        Probes are in both counts. The histogram has a stream from its first byte, the counter only at its end.
+        """
         if families.LINKERD_REQUESTS not in self._lines:
             return 0.0
         begun = sum(value for _, value in self._series[family, families.LINKERD_REQUESTS])
@@ -330,6 +344,7 @@ class PodPage:
         labels, end = _read_labels(text)
         if text[end:].strip() or not labels.get(family.only[0], "").startswith(family.only[1]):
             return None
+
         outcome = families.find_series_outcome(family, labels)
         is_refusal = families.is_refusal(labels, family.status)
         if self._has_shared_path and (labels.get("client_id") or outcome is not Outcome.SUCCEEDED):
@@ -363,6 +378,7 @@ def _count_endpoints(series: _Series, durations: _Series) -> tuple[EndpointCount
     for meaning, value in series:
         if meaning.endpoint and meaning.outcome is not Outcome.UNKNOWN:
             by_name[meaning.endpoint].append((meaning, value))
+
     found = []
     for name, own in by_name.items():
         failed = sum(value for meaning, value in own if meaning.outcome is Outcome.FAILED)

@@ -12,14 +12,14 @@ _KEPT_SECONDS = 30.0
 
 
 class ScrapedPorts:
-    """The ports are only guesses, so an error gives none."""
+    """Finds and caches the ports that Prometheus scrapes. They serve only as guesses, so an error gives no ports."""
 
     def __init__(self, api: PrometheusApi) -> None:
         self._api = api
         self._known: dict[str, tuple[Mapping[str, list[int]], float]] = {}
 
     async def find(self, namespace: str) -> Mapping[str, list[int]]:
-        """By the name of the pod."""
+        """Returns the scraped ports in a namespace, by the name of the pod."""
         now = asyncio.get_running_loop().time()
         found, until = self._known.get(namespace, ({}, -math.inf))
         if now >= until:

@@ -14,7 +14,8 @@ _MAX_LENGTH = 30
 
 
 def name_status(labels: Mapping[str, str], names: tuple[str, ...], outcome: Outcome, *, is_grpc: bool) -> Status | None:
-    """None for a plain success, and if the status is unknown. ``names`` are the labels that can have it."""
+    """Returns the status of a series, or None for a plain success and for an unknown status. ``names`` are the labels
+    that can have it."""
     deciding = (one for one in names if families.find_outcome(labels, (one,), is_grpc=is_grpc) is outcome)
     label = next((one for one in deciding if labels.get(one)), "")
     name = re.sub(r"\W", "", labels.get(label, ""), flags=re.ASCII)[:_MAX_LENGTH]
@@ -22,6 +23,7 @@ def name_status(labels: Mapping[str, str], names: tuple[str, ...], outcome: Outc
         name = code[0]
     elif name and (is_grpc or "grpc" in label):
         name = f"gRPC {name}"
+
     if (label, outcome) == ("classification", Outcome.FAILED):
         return INCOMPLETE  # Linkerd has found no bad status, so the connection has closed
     if outcome is Outcome.FAILED:
