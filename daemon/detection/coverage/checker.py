@@ -19,23 +19,30 @@ from daemon.util.concurrency.time_slices import iterate_in_slices
 
 _TICK_SECONDS = 2.0
 _CONCURRENCY = 12
-"""In a busy daemon, a first check waits for about a second."""
+"""So many canaries are checked at the same time. In a busy daemon, a first check waits for about a second."""
 _IDLE_SECONDS = 60.0
 _RELEASE_SECONDS = 15.0
 _AGAIN_SECONDS = 5.0
 _UNMARKED_SECONDS = 600.0
-"""For canaries whose protection nobody has asked for."""
+"""The interval between the checks of a canary whose protection nobody has asked for."""
 _PROMPT_CANARIES = 300
+"""Up to this number of canaries, the checks keep their usual intervals."""
 _MOST_STRETCH = 4.0
-"""With more canaries, the intervals grow by up to this factor. That still renews the evidence before it expires."""
+"""With many canaries, the intervals grow by up to this factor. That still renews the evidence before it expires."""
 _PODS_START_SECONDS = 10.0
+"""The time from the first traffic of a revision until its own requests must show in the counters of pods or
+gateways."""
 _SERIES_START_SECONDS = 150.0
-"""From the first traffic of a revision until its own requests must show. Prometheus needs two scrapes."""
+"""The time from the first traffic of a revision until its own requests must show in Prometheus, which needs two
+scrapes."""
 
 
 class Examiner(Protocol):
     async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:
-        """``has_traffic``: the link must hold for the current revision, not only for stable. Raises ExternalError."""
+        """Examines one link of a canary's protection. Raises ExternalError.
+
+        With ``has_traffic``, the link must hold for the current revision, not only for stable.
+        """
         ...
 
 
@@ -53,14 +60,15 @@ class _Checks:
 
     at: float
     doubts: bool = False
-    """It has found a loss, which the next check must confirm."""
+    """Whether the next check must come soon, as when this one has found a loss of protection that needs confirming."""
     traffic_since: tuple[str, float] | None = None
     has_read_stable: bool = False
-    """Before the traffic of the revision."""
+    """Whether the requests could be read before the traffic of the revision."""
 
 
 class ProtectionChecker:
-    """Only the leader checks. A canary that nobody has asked to protect gets the annotation only if it is protected."""
+    """Checks the protection of all canaries while this replica leads. A canary that nobody has asked to protect gets
+    the annotation only if it is protected."""
 
     def __init__(
         self,
@@ -74,7 +82,7 @@ class ProtectionChecker:
         observer: protocols.Observer,
         checks_all: bool,
     ) -> None:
-        """``checks_all``: the settings can protect a canary without an annotation."""
+        """``checks_all`` is true if the settings can protect a canary without an annotation."""
         self._store = store
         self._snapshots = snapshots
         self._leader = leader
@@ -86,7 +94,7 @@ class ProtectionChecker:
         self._checks: dict[CanaryRef, _Checks] = {}
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Checks the canaries that are due, until cancelled."""
         due: list[Canary] = []
         while True:
             await asyncio.sleep(0 if due else _TICK_SECONDS)
@@ -100,7 +108,7 @@ class ProtectionChecker:
                 await asyncio.gather(*(self._check_safely(one.ref) for one in batch))
 
     async def _find_due(self) -> list[Canary]:
-        """The canary that has waited for the most intervals comes first."""
+        """Returns the canaries whose check is due. The one that has waited for the most intervals comes first."""
         now = _now()
         checks = {}
         due = []
@@ -132,6 +140,7 @@ class ProtectionChecker:
         if canary is None:
             return
         self._notify_of_silence(canary)
+
         found = await self._collect(canary, last)
         stored = protection.read_evidence(canary.protection)
         state = protection.evaluate(dataclasses.replace(canary, protection=found.dump()), found.at).state
@@ -139,6 +148,7 @@ class ProtectionChecker:
             stored.was_protected if stored else bool(canary.service_protection)
         )
         value = dataclasses.replace(found, was_protected=was_protected).dump()
+
         if stored is not None:
             is_loss = any(
                 getattr(stored, name).holds and not getattr(found, name).holds
@@ -148,6 +158,7 @@ class ProtectionChecker:
             is_same = dataclasses.replace(stored, at=found.at).dump() == value
             if last.doubts or (is_same and abs(found.at - stored.at) < protection.RENEW_AFTER):
                 return
+
         last.doubts = False
         current = self._store.canary(ref)
         if current is None or current.protection != canary.protection or not self._leader.is_leading:
@@ -156,7 +167,8 @@ class ProtectionChecker:
             await self._annotate(current, {annotations.PROTECTION: value})
 
     def _notify_of_silence(self, canary: Canary) -> None:
-        """No object changes when webhooks or steps stay away, so nothing else starts the task of their notice."""
+        """Wakes the tasks of a canary whose webhooks or steps stay away. No object changes then, so nothing else starts
+        the task that notifies of it."""
         workloads = self._store.workloads(canary.workload_namespace)
         revisions = self._store.revisions(canary.ref)
         now = self._clock.now()

@@ -61,7 +61,10 @@ class AnswerCache:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class AlertSignal:
-    """Usually sends one query for each canary. All canaries share the other answers."""
+    """Examines whether an alert rule covers a canary, and whether its alert reaches Pullback.
+
+    It usually sends one query for each canary. All canaries share the other answers.
+    """
 
     prometheus: PrometheusApi | None
     read_routing: Callable[[], Awaitable[Mapping[str, Any]]] | None
@@ -75,7 +78,7 @@ class AlertSignal:
     split_counters: Callable[[Canary], frozenset[str]]
     """The counters that each worker of a pod keeps for itself."""
     lacks_grpc_status: Callable[[Canary], bool]
-    """No counter of the pods or gateways tells whether a call of its users has succeeded."""
+    """Whether no counter of the pods or gateways tells if a gRPC call of the canary's users has succeeded."""
 
     async def examine(self, canary: Canary, *, has_traffic: bool) -> Link:
         fix = protect_command(canary)
@@ -86,11 +89,13 @@ class AlertSignal:
             return Link(False, "no alert can reach Pullback", fix)
         if self.lacks_grpc_status(canary):
             return Link(False, "no alert rule can tell whether its gRPC calls succeed")
+
         rules = await self.cache.get("rules", functools.partial(self._read_rules, api))
         examination = await asyncio.to_thread(RuleExamination, canary, rules, self.labels, has_traffic=has_traffic)
         series = []
         for query in examination.queries:
             series += await self.cache.get(query, functools.partial(_read_series, api, query))
+
         config = await self.cache.get("config", functools.partial(_read_config, api))
         jobs = sequence(at(config, "scrape_configs"))
         has_workers = bool(self.split_counters(canary))
@@ -103,6 +108,7 @@ class AlertSignal:
         stored = read_evidence(canary.protection)
         if not any(one.is_evaluated for one in working) and not (stored is not None and stored.alerts.holds):
             return Link(None, "Prometheus has not evaluated its alert rules yet", "wait for their interval")
+
         delivery = await self.cache.get("delivery", functools.partial(self._read_delivery, api, config))
         names = {"namespace": canary.workload_namespace}
         is_given = self.is_given(canary)

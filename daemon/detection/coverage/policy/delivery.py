@@ -27,7 +27,11 @@ class Delivery:
 
 
 def examine(delivery: Delivery, own_labels: Mapping[str, str], fix: str, *, is_given: bool) -> Link:
-    """``is_given``: a team has given the canary to Pullback. Otherwise polling protects nothing, only a route does."""
+    """Returns whether an alert with these labels reaches Pullback and causes a rollback.
+
+    ``is_given`` is true if a team has given the canary to Pullback. Otherwise polling protects nothing, only a route
+    does.
+    """
     labels = {**delivery.external_labels, **own_labels}
     name = labels["alertname"]
     match = delivery.polling.match
@@ -35,8 +39,10 @@ def examine(delivery: Delivery, own_labels: Mapping[str, str], fix: str, *, is_g
         return Link(False, "Prometheus sends its alerts to no Alertmanager", "set alerting.alertmanagers in Prometheus")
     if (rule := find_rule(delivery.policy, labels)) is None or rule.action is not AlertAction.ROLLBACK:
         return Link(False, f"Pullback ignores {name} with the external labels of Prometheus", fix)
+
     if is_given and delivery.routing is not None and match and all(one.matches(labels) for one in match):
         return Link(True, f"Prometheus evaluates {name} for it, and Pullback polls Alertmanager")
+
     routing = delivery.routing or {}
     receivers = alert_routing.find_pullback_receivers(routing)
     if any(one.receiver in receivers for one in alert_routing.find_routes(routing, labels)):
