@@ -23,7 +23,7 @@ from daemon.model.release_memory import Outage, OutagePhase, ReleaseMemory
 _DRAIN = datetime.timedelta(seconds=10)
 """So long after the route write, the counters can still show requests to the canary."""
 _SHORTEST_RENEWAL = datetime.timedelta(minutes=5)
-"""While a known cause remains, one bake follows the other."""
+"""The shortest length of a renewed bake. While a known cause remains, one bake follows the other."""
 _TIMES_WORSE = 2.0
 """A promoted version that harms so many times as many requests has a fault of its own."""
 
@@ -35,15 +35,18 @@ class Stop(NamedTuple):
     memory: ReleaseMemory
     bake: datetime.timedelta
     has_cause: bool = False
-    """It has left something that can harm users at any time."""
+    """Whether the release has left something that can harm users at any time."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Watch:
+    """The state of the bake after a rollback."""
+
     template: str = ""
-    """Names the record that stores ``memory``."""
+    """The template of the stopped release. It names the record that stores ``memory``."""
     memory: ReleaseMemory = dataclasses.field(default_factory=ReleaseMemory)
-    """``bake_ends_at`` is set while it is on. ``pods_since`` tells for which release it has begun."""
+    """The stored part of the bake. ``bake_ends_at`` is set while the bake is on. ``pods_since`` tells for which release
+    it has begun."""
     service: Service = dataclasses.field(default_factory=Service)
 
     @property
@@ -59,7 +62,8 @@ class Watch:
 
 
 def resume(template: str, memory: ReleaseMemory, since: datetime.datetime, earlier: Service) -> Watch:
-    """Compares the requests from ``since`` on. ``earlier`` has the past that this replica has seen."""
+    """Returns a bake that compares the requests from ``since`` on. ``earlier`` has the past that this replica has
+    seen."""
     service = stages.resume(earlier, memory, has_same_pods=False)
     return Watch(template, memory, dataclasses.replace(service, watched_since=since))
 
@@ -76,7 +80,10 @@ def add(watch: Watch, sample: Sample, limits: DetectionLimits, at: datetime.date
 
 
 def judge(watch: Watch, release: ReleaseState, stop: Stop | None, at: datetime.datetime) -> Watch:
-    """``release`` is the state of the present one. ``stop`` is None while it has requests, and in its bake."""
+    """Begins, continues, renews or ends the bake of a rollback.
+
+    ``release`` is the state of the present release. ``stop`` is None while that has requests, and in its bake.
+    """
     harm = rollback_bake.read_open(watch.memory, at)
     if harm is not None:
         watch = _follow_harm(watch, harm, release, at)
@@ -93,7 +100,7 @@ def judge(watch: Watch, release: ReleaseState, stop: Stop | None, at: datetime.d
 
 
 def _begin(stop: Stop, release: ReleaseState, at: datetime.datetime) -> Watch:
-    """An outage that has begun during the release goes on."""
+    """Begins the bake of a stopped release. An outage that has begun during the release goes on."""
     memory = ReleaseMemory(
         baselines=stop.memory.baselines,
         outage=rollback_bake.read_open(release.memory, at),
@@ -104,7 +111,8 @@ def _begin(stop: Stop, release: ReleaseState, at: datetime.datetime) -> Watch:
 
 
 def _renew(watch: Watch, stop: Stop, release: ReleaseState, at: datetime.datetime) -> Watch:
-    """A cause can remain for days, in which the usual requests change."""
+    """Begins a further bake, with new baselines if the service is calm. A cause can remain for days, in which the usual
+    requests change."""
     renewed = baselines.renew_if_calm(watch.memory.baselines, watch.service.sources)
     memory = dataclasses.replace(watch.memory, baselines=renewed, bake_ends_at=at + max(stop.bake, _SHORTEST_RENEWAL))
     if watch.is_on:
@@ -117,7 +125,8 @@ def _end(watch: Watch) -> Watch:
 
 
 def _look_for_harm(watch: Watch, release: ReleaseState, at: datetime.datetime) -> Watch:
-    """A source without a baseline from before the release gets its first requests as one."""
+    """Opens an outage if the service is in trouble. A source without a baseline from before the release gets its first
+    requests as one."""
     completed = baselines.complete(watch.memory.baselines, watch.service.sources, {}, baselines.FEWEST_REQUESTS)
     watch = _remember(watch, baselines=completed)
     watch = dataclasses.replace(watch, service=_use_baselines(watch.service, watch.memory))

@@ -15,7 +15,7 @@ from daemon.model.release_memory import OutagePhase, ReleaseMemory
 from daemon.model.weights import FULL_PERCENT
 
 _MEMORY_SECONDS = 15.0
-"""Harm that has ended must not count for long."""
+"""The time constant with which old answers fade. Harm that has ended must not count for long."""
 _CLEAR_ANSWERS = 3.0
 """Chance can keep a pod so many good answers below half of those of a stable pod."""
 _UNREAD_SECONDS = 4.0
@@ -42,7 +42,7 @@ class Shortfall:
         return Shortfall(good, expected, 0.0) if good < MOST * expected else Shortfall(unread_seconds=0.0)
 
     def wait(self, seconds: float) -> Shortfall:
-        """For a time in which the pods of one version were not read."""
+        """Adds a time in which the pods of one version were not read."""
         return dataclasses.replace(self, unread_seconds=self.unread_seconds + seconds)
 
     @property
@@ -53,7 +53,10 @@ class Shortfall:
 
 
 def find_lost_share(shortfall: Shortfall, memory: ReleaseMemory) -> float:
-    """From 0 to 1. Without recent counters of the pods, only an outage for which the canary is blamed can tell."""
+    """Returns the share of its requests that the canary does not answer well, from 0 to 1.
+
+    Without recent counters of the pods, only an outage for which the canary is blamed can tell.
+    """
     outage = memory.outage
     if shortfall.unread_seconds < _UNREAD_SECONDS or outage is None or outage.phase is not OutagePhase.ROLLED_BACK:
         return shortfall.share

@@ -20,24 +20,25 @@ from daemon.model.verdict import JUDGED_REQUESTS, CanaryVerdict, VerdictState
 
 _MOST_OWED_SECONDS = 20.0
 _FIRST_SERIES_SECONDS = 5.0
-"""From the first weight until a pod has answered a request, and Pullback has read its new counter."""
+"""The time from the first weight until a pod has answered a request, and Pullback has read its new counter."""
 
 
 class Look(NamedTuple):
     """What the last reads of one source have shown."""
 
     has_counted: bool
-    """It has counted requests of stable."""
+    """Whether the source has counted requests of stable."""
     sight: SourceSight | None = None
-    """None if the canary has not been read yet, as by a new leader."""
+    """Whether the source reads the canary, and why not. None if the canary has not been read yet, as by a new
+    leader."""
     missing_counters: str = ""
-    """Says so if the canary's pods answer without the counters that stable has."""
+    """The problem in words, if the canary's pods answer without the counters that stable has."""
     stable_problem: str = ""
-    """Says so if only the pods of stable do not answer."""
+    """The problem in words, if only the pods of stable do not answer."""
 
 
 type Looks = Mapping[Source, Look]
-"""A source that cannot work for this service is left out."""
+"""The look at each source. A source that cannot work for this service is left out."""
 
 
 def add_measured(measured: frozenset[Source], looks: Looks) -> frozenset[Source]:
@@ -62,7 +63,7 @@ def expect_requests(memory: ReleaseMemory, reading: Reading, share: float, at: d
 
 
 def observe(before: CanarySight, measured: frozenset[Source], looks: Looks) -> CanarySight:
-    """A source that has not been read keeps its stored state."""
+    """Updates the state of each source from its last reads. A source that has not been read keeps its stored state."""
     stored = {known.source: known for known in before.sources}
     sources = []
     expected = before.expected_requests
@@ -95,7 +96,7 @@ def advance(sight: CanarySight, at: datetime.datetime, seconds: float, *, is_spa
 
 
 def apply(verdict: CanaryVerdict) -> CanaryVerdict:
-    """Evidence of harm stands."""
+    """Makes the verdict suspect while sight is lost. Evidence of harm takes precedence."""
     sight = verdict.memory.sight
     if sight.lost_since is None or verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING}:
         return verdict

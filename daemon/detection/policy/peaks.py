@@ -16,9 +16,11 @@ from daemon.detection.policy.symptoms import count_failures, count_slower, far_s
 from daemon.model.release_memory import Load, Outage, Source
 
 _TIMES = 1.5
-"""Good answers as a multiple of the earlier requests. With less, a load test of the canary would be a peak."""
+"""In a peak, the good answers exceed this multiple of the earlier requests. With less, a load test of the canary would
+be a peak."""
 _MEMORY_SECONDS = 300.0
-"""Long enough for a queue that fills slowly, and short enough to follow the day."""
+"""The time constant of the earlier request rate: long enough for a queue that fills slowly, and short enough to follow
+the day."""
 _BY_CHANCE = 10.0
 """A quiet service can get so many more requests in the first seconds of an outage."""
 
@@ -41,7 +43,8 @@ class RecentRate(NamedTuple):
 
 
 def choose_source(outage: Outage, rates: Mapping[Source, RecentRate]) -> Source:
-    """Only a gateway knows whether a client has waited for its answer, so it decides if most requests pass it."""
+    """Returns the source that measures the load in an outage. Only a gateway knows whether a client has waited for its
+    answer, so it decides if most requests pass it."""
     at_gateways = rates.get(Source.GATEWAYS, RecentRate()).per_second
     sees_most = at_gateways > rates[outage.symptom.source].per_second / 2
     return Source.GATEWAYS if sees_most else outage.symptom.source
@@ -52,7 +55,7 @@ def begin(outage: Outage, source: Source, earlier: RecentRate) -> Outage:
 
 
 def observe(outage: Outage, reading: Reading, baseline: Baseline | None) -> Outage:
-    """``baseline`` is that of the reading's source."""
+    """Adds the good answers of a reading to the load of an outage. ``baseline`` is that of the reading's source."""
     load = outage.load
     if reading.source is not load.source or not load.peak_rate:
         return outage

@@ -24,24 +24,29 @@ from daemon.model.measurements import NO_COUNTERS, DetectionLimits, Harm, Reques
 from daemon.model.verdict import CanaryVerdict, VerdictState
 
 PAUSE_SECONDS = 0.25
-"""Between two probes of one version."""
+"""The pause between two probes of one version."""
 _GOOD_ANSWERS = 32
+"""The canary passes with so many good answers in a row. A version that fails a fifth of its requests gives them once in
+1,000 releases."""
 _GOOD_ANSWERS_AFTER_HARM = 64
-"""In a row. A version that fails a fifth of its requests gives the first number once in 1,000 releases."""
+"""After a bad answer, the canary needs so many good ones in a row."""
 _MAX_BLOCKED = 40
-"""In a row. A pod without a readiness probe is ready before it listens."""
+"""After so many blocked probes in a row, the probes do not reach the canary. A pod without a readiness probe is ready
+before it listens."""
 _MAX_BAD_ON_STABLE = 5
 _COLD_SECONDS = 60.0
 """The least time for a cold start."""
 _PROOF_SECONDS = 120.0
-"""After the cold start. Harm that needs longer for its proof is left to the requests of users."""
+"""How long a trial goes on after the cold start. Harm that needs longer for its proof is left to the requests of
+users."""
 _POD_SECONDS = 300.0
 """How long the first users wait for a pod to probe. A paused Rollout does not reach its progress deadline."""
 _STRIKE_SECONDS = 20.0
+"""The probes fill so many last seconds of a strike."""
 _STRIKE_END_SECONDS = 5.0
-"""The probes fill the end of a strike. Only harm in its last seconds shows that the canary still fails."""
+"""Only harm in so many last seconds of a strike shows that the canary still fails."""
 _FALSE_ALARM_PART = 0.02
-"""As for each kind of harm to users."""
+"""The share of ``false_alarm`` for the probes, as for each kind of harm to users."""
 
 
 class Occasion(enum.Enum):
@@ -54,7 +59,10 @@ class Occasion(enum.Enum):
 def find_occasion(
     verdict: CanaryVerdict, *, strike_seconds_left: float, is_counted: bool, lookback: float | None
 ) -> Occasion | None:
-    """``lookback`` is ``Canary.analysis_lookback``. Probes neither delay a fix (invariant 15) nor add to an outage."""
+    """Returns the occasion for probes now, or None if none may be sent.
+
+    ``lookback`` is ``Canary.analysis_lookback``. Probes neither delay a fix (invariant 15) nor add to an outage.
+    """
     memory = verdict.memory
     if verdict.state is VerdictState.FAILING or memory.is_fix or memory.outage is not None or lookback == math.inf:
         return None
@@ -71,12 +79,13 @@ class Findings(NamedTuple):
     signs: tuple[Sign, ...] = ()
     note: str = ""
     is_awaited: bool = False
-    """The first users wait."""
+    """Whether the first users wait for the probes."""
     loads_pods: bool = False
-    """The pods get probes before their first users, so their crashes and their readiness count from now on."""
+    """Whether the pods get probes before their first users, so that their crashes and their readiness count from now
+    on."""
 
     def apply(self, verdict: CanaryVerdict) -> CanaryVerdict:
-        """Changes no state, and no text about harm."""
+        """Adds the note to an unknown verdict. It changes no state, and no text about harm."""
         if not self.note or verdict.state is not VerdictState.UNKNOWN or verdict.is_lasting:
             return verdict
         if self.is_awaited:
@@ -97,16 +106,17 @@ class Trial:
     """When the first probe was sent."""
     harms: Harms = dataclasses.field(default_factory=Harms)
     good_answers: int = 0
-    """Of the canary, in a row."""
+    """The good answers of the canary in a row."""
     blocked: int = 0
-    """The same for its probes without an answer of the application."""
+    """The probes of the canary in a row that have got no answer of the application."""
     bad_on_stable: int = 0
     harmed_at: float = -math.inf
     """When the canary last gave a bad answer."""
     is_warm: bool = False
-    """The time for a cold start is over, and its failures are forgotten."""
+    """Whether the time for a cold start is over, and its failures are forgotten."""
     result: str = ""
-    """Completes a sentence about ``name``. Empty until the trial has ended."""
+    """The end of a sentence that begins with ``name``, such as "have found no harm". Empty until the trial has
+    ended."""
     ended_at: float = math.inf
 
     @property
@@ -126,7 +136,7 @@ class Trial:
         return dataclasses.replace(added, good_answers=self.good_answers + 1)
 
     def add_stable(self, answer: RequestCounters | None, now: float) -> Trial:
-        """None for a blocked probe."""
+        """Adds an answer of stable. ``answer`` is None for a blocked probe."""
         bad_on_stable = self.bad_on_stable + (answer is None or is_bad(answer))
         return dataclasses.replace(self._compare(NO_COUNTERS, answer or NO_COUNTERS, now), bad_on_stable=bad_on_stable)
 
@@ -143,7 +153,8 @@ class Trial:
         return dataclasses.replace(self, harms=self.harms.add(canary, stable, rules, context))
 
     def advance(self, now: float) -> Trial:
-        """Comes before each probe. Beside users, a trial has no end."""
+        """Ends the trial, or its time for a cold start, when that is due. Call it before each probe. Beside users, a
+        trial has no end."""
         if self.result or self.occasion is Occasion.UNCOUNTED:
             return self
         if result := self._find_result(now):
@@ -167,13 +178,14 @@ class Trial:
         return "have brought no proof of harm" if now - self.began_at >= self._cold_seconds + _PROOF_SECONDS else ""
 
     def _compare_versions(self, now: float) -> Iterator[Sign]:
-        """The strongest first."""
+        """Yields the signs that the canary answers the probes worse than stable, the strongest first."""
         signs = self.harms.find(now - self.began_at, self.limits, self.harms)
         for sign in sorted(signs, key=lambda sign: -sign.level):
             yield sign._replace(text=f"in {self.name}, {sign.text}", rule=RuleName.PROBES, is_mild=False)
 
     def find(self, now: float, *, strike_seconds_left: float, lookback: float) -> Findings:
-        """After its probes, the first users wait for ``lookback``, so that no check of the team counts them."""
+        """Returns what the trial adds to the verdict. After the probes, the first users wait for ``lookback``, so that
+        no check of the team counts them."""
         if self.result:
             is_awaited = self.occasion is Occasion.BEFORE_USERS and now - self.ended_at < lookback
             reason = ", and must first leave the window of Flagger's metrics" if is_awaited else ""

@@ -38,13 +38,14 @@ from daemon.model.weights import FULL_PERCENT
 _NEW_LEADER_SECONDS = 60.0
 """How long a stored hold or wait stays without new evidence."""
 _RESET_SECONDS = 20.0
-"""The same after a moment at 0%."""
+"""How long a suspicion stays without new evidence after a moment at 0%."""
 _RECOVERED_SECONDS = 60.0
-"""Harm in the bake can come in waves."""
+"""A promoted version has recovered only after this time without a sign, because harm in the bake can come in waves."""
 _ENDED_SECONDS = 60.0
 """The record of a promotion can follow the end of the analysis by this time."""
 _MAX_RAISES = 20
-"""Slight harm is found a minute or more after it began, and without a router each new pod is a higher weight."""
+"""So many last raises of the weight are remembered. Slight harm is found a minute or more after it began, and without a
+router each new pod is a higher weight."""
 _NO_VERDICT = CanaryVerdict(VerdictState.UNKNOWN)
 
 
@@ -57,7 +58,7 @@ class Stage(enum.Enum):
 
 
 class Interval(NamedTuple):
-    """The arguments of ``detection.add_interval``."""
+    """What both versions have served in one interval: the arguments of ``comparison.add_interval``."""
 
     canary: Sequence[PodInterval]
     stable: Sequence[PodInterval]
@@ -68,7 +69,8 @@ class Interval(NamedTuple):
 
 
 class Sample(NamedTuple):
-    """``interval`` compares the versions. ``readings`` are for the comparison of the service with its past."""
+    """The result of one measurement. ``interval`` compares the versions. ``readings`` are for the comparison of the
+    service with its past."""
 
     interval: Interval | None = None
     readings: Sequence[Reading] = ()
@@ -82,46 +84,47 @@ class Situation(NamedTuple):
     limits: DetectionLimits
     stage: Stage = Stage.ANALYSIS
     acts: bool = True
-    """The verdict limits the traffic."""
+    """Whether the verdict limits the traffic."""
     can_cut: bool = True
-    """The canary can return from 0%."""
+    """Whether the canary can return from 0%."""
     can_stable_serve: bool = True
     overruled_since: datetime.datetime | None = None
     """The start of the hold or strike that a person has ended."""
     is_fix: bool = False
-    """The release is an undo."""
+    """Whether the release is an undo."""
     pods: PodObservation | None = None
     is_in_use: bool = False
     """Whether the states of the pods count."""
     awaits_weight: bool = False
+    """Whether the canary is at 0%, and needs an open gate to leave it."""
     problem: str = ""
-    """These two are those of ``Sources``."""
+    """Why the requests cannot be compared now. Empty if they can."""
     bake_ends_at: datetime.datetime | None = None
     has_pods: bool = True
-    """Pods of the new version run, or are about to."""
+    """Whether pods of the new version run, or are about to."""
     alert_since: datetime.datetime | None = None
     """The start of the oldest critical alert that fires, and is not about the canary."""
     keeps_weight: bool = False
-    """Stable lacks the pods for a strike."""
+    """Whether a strike keeps the weight, because stable lacks the pods for all requests."""
     is_rolled_back: bool = False
     is_resumed: bool = False
-    """A person has ended a hold of any kind."""
+    """Whether a person has ended a hold of any kind."""
     others: neighbors.Neighbors = neighbors.Neighbors()
     template: str = ""
-    """That of the canary's workload. It can be newer than the revision that the controller reports."""
+    """The hash of the canary's pod template. It can be newer than the revision that the controller reports."""
     earlier_pods: int = 0
     """After the analysis: the pods of stable that still run the previous version."""
     looks: lost_sight.Looks = frozendict()
     has_alerts: bool = False
-    """Alerts would roll back a canary that fails."""
+    """Whether alerts would roll back a canary that fails."""
     is_sight_waived: bool = False
-    """A person has ended the hold for lost sight."""
+    """Whether a person has ended the hold for lost sight."""
     silences: Silences = Silences()
     probes: Findings = Findings()
 
 
 class _LastHarm(NamedTuple):
-    """A monotonic time, and the requests that the promoted version had accepted by then."""
+    """When a promoted version last had a sign, as a monotonic time, and the requests that it had accepted by then."""
 
     at: float
     requests: float
@@ -145,7 +148,7 @@ class ReleaseState:
     no_answer: NoAnswer = dataclasses.field(default_factory=NoAnswer)
     carried: _Carried = dataclasses.field(default_factory=_Carried)
     signs: tuple[Sign, ...] = ()
-    """Of the promoted version."""
+    """The signs of harm by the promoted version."""
     judged_at: float | None = None
     stage_since: float = 0.0
     last_harm: _LastHarm | None = None
@@ -171,7 +174,7 @@ class ReleaseState:
 
     @property
     def has_pods(self) -> bool:
-        """Of the canary, as of the last verdict."""
+        """Whether the canary had pods at the last verdict."""
         return self.service.first_pod is not None
 
     def has_outage(self, phase: OutagePhase) -> bool:
@@ -206,6 +209,7 @@ def resume(
             memory = dataclasses.replace(memory, outage=None)  # a person can have ended the rollback
         carried = _Carried(_find_suspicion(verdict, hold), verdict.awaits_evidence, now + _NEW_LEADER_SECONDS)
         verdict = dataclasses.replace(verdict, state=VerdictState.UNKNOWN, strikes=_find_strikes(verdict, hold))
+
     sums = memory.sums
     requests = Comparison(
         total=Counts(sums.canary, sums.canary_failed, sums.stable, sums.stable_failed),
@@ -213,6 +217,7 @@ def resume(
         harms=Harms(untested=frozenset(memory.untested)),
         has_hung=memory.has_hung,
     )
+
     earlier = earlier or ReleaseState()
     is_same_release = earlier.memory.release == release
     if stage is Stage.ANALYSIS and not is_same_release and memory.outage is None:
@@ -222,6 +227,7 @@ def resume(
         service, memory, _ = stages.begin_bake_at_once(service, memory)
         # Only a verdict with evidence is stored, and the next leader needs this baseline.
         verdict = dataclasses.replace(verdict, evidence=verdict.evidence or "no requests were compared")
+
     state = ReleaseState(
         verdict, stage, requests, service=service, carried=carried, stage_since=now, measured=earlier.measured
     )
@@ -229,14 +235,18 @@ def resume(
 
 
 def _has_early_pods(earlier: ReleaseState) -> bool:
-    """With ``replicas`` in its manifest, the pods of a release start up to one interval before Flagger reports it."""
+    """Whether the pods that the ``earlier`` state has seen belong to the next release. With ``replicas`` in its
+    manifest, the pods of a release start up to one interval before Flagger reports it."""
     first = earlier.service.first_pod
     own_since = earlier.memory.pods_since
     return first is not None and (own_since is None or first.at > own_since)
 
 
 def _inherit_outage(earlier: ReleaseState) -> Outage | None:
-    """The next commit can be the fix, so the outage holds nothing. But it keeps its start, and pages if it goes on."""
+    """Returns the outage of the previous analysis as a tolerated one, or None.
+
+    The next commit can be the fix, so the outage holds nothing. But it keeps its start, and pages if it goes on.
+    """
     outage = earlier.memory.outage
     if outage is None or earlier.stage is not Stage.ANALYSIS or earlier.verdict.state is VerdictState.FAILING:
         return None
@@ -244,7 +254,8 @@ def _inherit_outage(earlier: ReleaseState) -> Outage | None:
 
 
 def _find_suspicion(verdict: CanaryVerdict, hold: Hold | None) -> str:
-    """Strikes, outages, lost sight and the readiness of pods continue by themselves."""
+    """Returns the evidence of a suspicion that must be carried on, or an empty text. Strikes, outages, lost sight and
+    the readiness of pods continue by themselves."""
     if verdict.memory.outage is not None or neighbors.find_open(verdict.memory) is not None:
         return ""
     if hold is not None and hold.cause is Cause.SUSPICION and hold.is_active and not hold.has_no_ready_pod:
@@ -254,7 +265,8 @@ def _find_suspicion(verdict: CanaryVerdict, hold: Hold | None) -> str:
 
 
 def _find_strikes(verdict: CanaryVerdict, hold: Hold | None) -> tuple[Strike, ...]:
-    """The hold can be written before the record."""
+    """Returns the strikes of a stored verdict, or the one that only the hold shows. The hold can be written before the
+    record."""
     is_known = verdict.strikes or verdict.memory.outage or verdict.memory.recoveries
     if hold is not None and hold.cause is Cause.STRIKE and not is_known:
         return (Strike(hold.since, hold.evidence, 0.0),)
@@ -271,7 +283,7 @@ def _restart_service(state: ReleaseState) -> ReleaseState:
 def follow_traffic(
     state: ReleaseState, weight: float, at: datetime.datetime, now: float, *, has_traffic: bool
 ) -> ReleaseState:
-    """If the canary gets its traffic or loses it, earlier requests no longer count."""
+    """Records the canary's weight. If the canary gets its traffic or loses it, earlier requests no longer count."""
     before = state.memory
     verdict = state.verdict
     if (weight, has_traffic) == (before.weight, before.has_traffic):
@@ -279,9 +291,11 @@ def follow_traffic(
     if weight == FULL_PERCENT and before.weight < FULL_PERCENT:
         state = state.follow(stages.hand_over(state.service, before, at))
         before = state.memory
+
     has_more = weight > before.weight or has_traffic > before.has_traffic
     raised_at = (*before.raised_at, at)[-_MAX_RAISES:] if has_more else before.raised_at
     state = state.remember(dataclasses.replace(before, weight=weight, has_traffic=has_traffic, raised_at=raised_at))
+
     if not has_switched(before, state.memory):
         return _restart_service(state) if before.weight == FULL_PERCENT else state
     if before.weight and (suspicion := _find_suspicion(verdict, None)):
@@ -313,6 +327,7 @@ def add(state: ReleaseState, sample: Sample, limits: DetectionLimits, at: dateti
         # A gateway that counts both versions together goes on while a canary that hangs gives no interval.
         seconds = max(reading.seconds for reading in sample.readings)
         state = dataclasses.replace(state, shortfall=state.shortfall.wait(seconds))
+
     for reading in sample.readings:
         state = _add_reading(state, reading, limits, at)
         state = state.see(lost_sight.expect_requests(state.memory, reading, state.share, at))
@@ -353,13 +368,16 @@ def _add_reading(state: ReleaseState, new: Reading, limits: DetectionLimits, at:
 
 
 def watch_as_neighbor(state: ReleaseState, at: datetime.datetime, *, is_wanted: bool) -> ReleaseState:
-    """Comes before a sample, which can already have the harm. ``is_wanted``: its namespace has a release."""
+    """Begins or ends the watch of a service between its releases. ``is_wanted`` is true if its namespace has a release.
+
+    Call it before a sample, which can already have the harm.
+    """
     service = neighbors.watch(state.service, at, is_wanted=is_wanted)
     return state if service is state.service else dataclasses.replace(state, service=service)
 
 
 def report_outage(state: ReleaseState, at: datetime.datetime) -> neighbors.Report | None:
-    """For the other releases of its namespace."""
+    """Returns the outage of this service for the other releases of its namespace, or None if it has none."""
     if state.stage is Stage.ANALYSIS:
         return neighbors.report_analysed(state.memory)
     return neighbors.report_alone(state.service, at, is_promoted=state.stage is not Stage.IDLE)
@@ -448,6 +466,7 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
         silences=situation.silences,
         probes=situation.probes.signs,
     )
+
     if sources.is_silent:
         seconds = 0.0  # no suspicion runs out while nothing can confirm it
     # In a peak, a strike would overload stable. So only lasting harm takes the canary's traffic.
@@ -483,7 +502,8 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
 
 
 def _settle_wait_for_evidence(verdict: CanaryVerdict, carried: _Carried, memory: ReleaseMemory) -> CanaryVerdict:
-    """A new leader continues the wait of the previous one for more requests. A fix never waits for them."""
+    """Decides whether the release waits for more requests. A new leader continues the wait of the previous one, and a
+    fix never waits."""
     if carried.awaits_evidence and verdict.state in {VerdictState.HEALTHY, VerdictState.UNKNOWN}:
         verdict = dataclasses.replace(verdict, state=VerdictState.UNKNOWN, awaits_evidence=True)
     if verdict.awaits_evidence and any(stored.is_broken for stored in memory.baselines):
@@ -520,12 +540,14 @@ def _follow_sight(state: ReleaseState, situation: Situation, seconds: float) -> 
         return state.see(CanarySight())
     if situation.pods is not None and situation.pods.ready == 0:
         seconds = 0.0  # the rules for pods apply, and there is nothing to read
+
     before = state.memory.sight
     sight = lost_sight.observe(before, state.measured, situation.looks)
     has_returned = before.is_lasting and before.is_blind and not sight.is_blind
     if has_returned and state.verdict.strikes:
         # The harm from before the loss has had its strike, and would now look like a relapse.
         state = dataclasses.replace(state, requests=state.requests.restart(is_after_strike=True))
+
     is_needed = _repairs_stable(state, situation) or not situation.can_stable_serve
     is_spared = is_needed or situation.has_alerts or situation.is_sight_waived
     return state.see(lost_sight.advance(sight, situation.at, seconds, is_spared=is_spared))
@@ -545,7 +567,8 @@ def _is_crash_final(state: ReleaseState, pods: PodHistory, situation: Situation)
 
 
 def _may_be_slower(memory: ReleaseMemory, situation: Situation) -> bool:
-    """Errors are fast, but a stable version with mild trouble is still a standard for the speed of its fix."""
+    """Whether the canary is a fix that may be slower than stable. Errors are fast, but a stable version with mild
+    trouble is still a standard for the speed of its fix."""
     if not memory.is_fix or situation.is_fix or situation.alert_since is not None:
         return memory.is_fix
     totals = (*stored.recent[:1] for stored in memory.baselines)
@@ -601,13 +624,14 @@ def _judge_promoted(state: ReleaseState, situation: Situation) -> ReleaseState:
 
 
 def _begins_with_crashes(state: ReleaseState, situation: Situation) -> bool:
-    """Pods that are down when the bake begins can be the earlier ones, whose crashes leave no request in a baseline."""
+    """Whether pods are down when the bake begins. They can be the earlier ones, whose crashes leave no request in a
+    baseline."""
     is_first = situation.stage is Stage.BAKE and state.pods.observed_at is None
     return is_first and any(pod.is_down for pod in (situation.pods or PodObservation()).canary)
 
 
 def _follow_replacement(state: ReleaseState, situation: Situation) -> ReleaseState:
-    """The evidence against the earlier pods goes with the last of them."""
+    """Follows how a fix replaces the earlier pods, and drops the evidence against them with the last one."""
     replacement = _replacement.follow(state.replacement, situation.earlier_pods, situation.now)
     if replacement is None and state.replacement is not None:
         state = dataclasses.replace(_restart_service(state), pods=PodHistory())
@@ -617,7 +641,10 @@ def _follow_replacement(state: ReleaseState, situation: Situation) -> ReleaseSta
 
 
 def _follow_recovery(state: ReleaseState, situation: Situation) -> ReleaseState:
-    """Failed reads and missing users leave no sign either, so a recovery needs new requests (invariant 8)."""
+    """Records when the promoted version last had a sign, and when it has recovered.
+
+    Failed reads and missing users leave no sign either, so a recovery needs new requests (invariant 8).
+    """
     harm = state.last_harm
     requests = max((source.course.unrefused for source in state.service.sources.values()), default=0.0)
     if state.signs:

@@ -7,18 +7,19 @@ pods (invariant 15). So harm causes no page while the update makes progress. A n
 from typing import NamedTuple
 
 _STALL_SECONDS = 120.0
-"""For each pod. Invariant 22 gives an outage the same time."""
+"""The time that the replacement of each pod may take. Invariant 22 gives an outage the same time."""
 _DRAIN_SECONDS = 5.0
-"""A Deployment no longer counts a pod that is being deleted, and a gateway can still send requests to it."""
+"""The wait after the last earlier pod. A Deployment no longer counts a pod that is being deleted, and a gateway can
+still send requests to it."""
 _LAST_CALL_SECONDS = 30.0
-"""Nothing pages after the bake, so the wait ends some samples earlier."""
+"""The wait ends so long before the bake does, which leaves some samples. Nothing pages after the bake."""
 
 
 class Replacement(NamedTuple):
-    """The times are monotonic."""
+    """The progress of a fix in replacing the earlier pods. The times are monotonic."""
 
     fewest_pods: int
-    """Of the earlier version, so far. An autoscaler can add some again."""
+    """The fewest pods of the earlier version so far. An autoscaler can add some again."""
     progressed_at: float
     seen_at: float
     """When an earlier pod last ran."""
@@ -29,7 +30,7 @@ class Replacement(NamedTuple):
 
 
 def follow(known: Replacement | None, earlier_pods: int, now: float) -> Replacement | None:
-    """None once the earlier pods serve no more."""
+    """Returns the progress with so many ``earlier_pods``, or None once they serve no more."""
     if not earlier_pods:
         return known if known is not None and now - known.seen_at < _DRAIN_SECONDS else None
     if known is None or earlier_pods < known.fewest_pods:

@@ -7,12 +7,12 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 
 _REPORT_SECONDS = 60.0
 _CHANGE_REPORT_SECONDS = 5.0
-"""For good news, and if the reason why nothing can be measured has changed."""
+"""The shortest time between two reports for good news, and if the reason why nothing can be measured has changed."""
 _BAD_NEWS = frozenset({VerdictState.SUSPECT, VerdictState.FAILING})
 
 
 def find_restriction(verdict: CanaryVerdict | None) -> tuple[object, ...] | None:
-    """What leader tasks act on. None if the verdict restricts nothing."""
+    """Returns the part of a verdict that leader tasks act on, or None if the verdict restricts nothing."""
     if verdict is None:
         return None
     waits = verdict.awaits_evidence or verdict.awaits_sample or verdict.awaits_probes
@@ -20,7 +20,8 @@ def find_restriction(verdict: CanaryVerdict | None) -> tuple[object, ...] | None
 
 
 def seconds_between_reports(verdict: CanaryVerdict, last: CanaryVerdict) -> float:
-    """What restricts the release, and what the next leader must know, is stored at once."""
+    """Returns how long after the ``last`` report this verdict is stored. What restricts the release, and what the next
+    leader must know, is stored at once."""
     if find_restriction(verdict) != find_restriction(last):
         return 0.0
     if (verdict.strikes, verdict.memory.milestones) != (last.strikes, last.memory.milestones):
@@ -37,6 +38,7 @@ def seconds_between_reports(verdict: CanaryVerdict, last: CanaryVerdict) -> floa
 
 
 def is_watch_due(memory: ReleaseMemory, before: ReleaseMemory) -> bool:
-    """In the bake of a rollback: at once what the next leader needs, and each minute that the harm goes on."""
+    """Whether the bake of a rollback must be stored: at once for what the next leader needs, and each minute that the
+    harm goes on."""
     minute, minute_before = (known.outage and known.outage.seconds // _REPORT_SECONDS for known in (memory, before))
     return (memory.milestones, minute) != (before.milestones, minute_before)

@@ -18,11 +18,11 @@ from daemon.util.parsing.formats import describe_duration
 ROUTE_SECONDS = 1.0
 """Proxies need about this long to learn a weight, so a read that precedes it by less belongs to it."""
 _PATIENCE_SECONDS = 15.0
-"""With an older sample, the detection is behind."""
+"""The detection is behind if the last sample of a source is older than this."""
 _LONG_PATIENCE_SECONDS = 180.0
-"""The same for a source that no gate waits for."""
+"""The detection is behind if the last sample of a source that no gate waits for is older than this."""
 _STEP_PATIENCE_SECONDS = 30.0
-"""The detection is also behind if a source has no sample of a step after this time."""
+"""The detection is behind if a source has no sample of a step after this time."""
 _HOLD_SECONDS = 8.0
 """A busy daemon needs so long to hold a Rollout. A short step gives it only its second half."""
 _LEAST_PATIENCE_SECONDS = 3.0
@@ -30,11 +30,13 @@ _LEAST_PATIENCE_SECONDS = 3.0
 _MISSED_READS = 3
 """A source that is read rarely for its own sake is late only after so many of its pauses."""
 _LONGEST_WAIT_SECONDS = 120.0
-"""In each step."""
+"""The longest time that a release waits in each step for a detection that is behind."""
 _MAX_STEPS = 20
 _MIN_STABLE_REQUESTS = 20
+"""With so many requests of stable, an interval ends after ``_MIN_EMPTY_SECONDS`` even if the canary has completed
+none."""
 _MIN_EMPTY_SECONDS = 0.9
-"""With these two, an interval ends even if the canary has completed no request."""
+"""After this time, an interval with ``_MIN_STABLE_REQUESTS`` ends even if the canary has completed no request."""
 _MAX_INTERVAL_SECONDS = 10.0
 _BEHIND = "the detection is behind, and has not read the latest requests of the canary"
 _GIVEN_UP = (
@@ -69,7 +71,7 @@ class Span(NamedTuple):
 class Step(NamedTuple):
     since: float
     weight: float | None
-    """None if the routes do not tell it."""
+    """The canary's weight in percent. None if the routes do not tell it."""
 
 
 class Steps(NamedTuple):
@@ -106,7 +108,7 @@ class SourceProgress(NamedTuple):
     pause: float
     """The seconds between two reads that the source's own cost, or the settings, demand."""
     decides: bool = True
-    """False for pods while the gateways count the same requests."""
+    """Whether the verdict relies on this source. False for pods while the gateways count the same requests."""
 
     def age(self, now: float) -> float:
         """The seconds of requests that no sample covers yet."""
@@ -142,7 +144,7 @@ class Freshness(NamedTuple):
 
     step: Step = Step(-math.inf, None)
     sampled_weight: float = 0.0
-    """That of ``step`` once the samples cover it. Until then a lower one, with which the gates stay closed."""
+    """The weight of ``step`` once the samples cover it. Until then a lower one, with which the gates stay closed."""
     is_behind: bool = False
     waited: float = 0.0
     """The seconds for which the detection has been behind in this step, or without a break."""
@@ -163,27 +165,33 @@ class Freshness(NamedTuple):
         has_signs: bool = False,
         step_seconds: float = math.inf,
     ) -> Freshness:
-        """``sources`` is empty while the canary has no traffic. ``has_signs``: evidence of a fault is rising.
+        """Returns how the samples keep up now. ``sources`` is empty while the canary has no traffic.
 
-        ``step_seconds``: after this time, the controller leaves the step without asking.
+        ``has_signs`` is true while evidence of a fault is rising. After ``step_seconds``, the controller leaves the
+        step without asking.
         """
         # One sample never proves harm, however long it is. The release must not advance before the next one.
         is_behind = any(source.is_late(now, acts=acts) or (has_signs and source.is_coarse) for source in sources)
         deadline = min((source.find_deadline(step, step_seconds) for source in sources if acts), default=math.inf)
         is_behind |= now > deadline
+
         weight = step.weight or 0.0
         if all(source.covers(step) for source in sources):
             sampled_weight = weight
         else:
             # Each new value is a write of the record, so the one of the step before stays.
             sampled_weight = self.sampled_weight if self.sampled_weight < weight else 0.0
+
         waited = self.waited + (now - self.at if self.is_behind else 0.0)
         if step != self.step and not is_behind:
             waited = 0.0
         return Freshness(step, sampled_weight, is_behind=is_behind, waited=waited, at=now, deadline=deadline)
 
     def apply(self, verdict: CanaryVerdict, *, acts: bool) -> CanaryVerdict:
-        """Evidence of harm stands, however old it is. A fix never waits (invariant 15)."""
+        """Adds the sampled weight to a verdict, and makes it unknown while the detection is behind.
+
+        Evidence of harm stands, however old it is. A fix never waits (invariant 15).
+        """
         has_given_up = self.is_behind and self.waited >= _LONGEST_WAIT_SECONDS
         waits = acts and not (has_given_up or verdict.memory.is_fix)
         sampled_weight = 0.0 if self.is_behind else self.sampled_weight
@@ -191,6 +199,7 @@ class Freshness(NamedTuple):
         if verdict.sampled_weight and not verdict.evidence:
             # A verdict without evidence is not stored, and the gate would wait for it.
             return dataclasses.replace(verdict, evidence="no requests have been compared yet")
+
         if not self.is_behind or verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING}:
             return verdict
         return dataclasses.replace(

@@ -15,7 +15,7 @@ class Reading(NamedTuple):
     stable: RequestCounters
     canary: RequestCounters | None = None
     lifetime: Sequence[RequestCounters] = ()
-    """The counters since their start."""
+    """What pods or gateways have counted since their start."""
     coverage: float = 1.0
     """The part of the service's pods, or of the gateway's replicas, that has counted these requests."""
 

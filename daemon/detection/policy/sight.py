@@ -23,7 +23,7 @@ _WITH_GRPC_STATUS = frozenset({families.ISTIO.counter, families.WAYPOINT, famili
 _ONLY_HTTP = frozenset(family.counter for family in families.HTTP_FAMILIES)
 _ONLY_GRPC = frozenset(family.counter for family in families.GRPC_FAMILIES)
 _ENVOY_SIDECAR = "envoy_http_downstream_rq_xx"
-"""It has no status for a request whose client gives up."""
+"""The counter of a plain Envoy sidecar. It has no status for a request whose client gives up."""
 _ERRORS_IN_CONTENT = re.compile(r"\b(graphql|gql|json-?rpc)\b", re.IGNORECASE)
 """Endpoints whose protocol answers an error with the status 200."""
 
@@ -40,7 +40,8 @@ _HISTOGRAM_REMEDY = "export a histogram of the durations beside the counter of r
 
 
 def see_at_pods(counters: RequestCounters, *, is_grpc: bool, counts_answers: bool = True) -> Faults:
-    """``counters``: all that one pod has counted. ``counts_answers``: ``detection.min_share`` is not 0."""
+    """Returns the faults that the counters of a pod show. ``counters`` are all that one pod has counted.
+    ``counts_answers`` is true unless ``detection.min_share`` is 0."""
     seen = _see_in_family(counters, is_grpc=is_grpc)
     if counters.has_only_classes and not is_grpc:
         seen -= {Fault.REFUSALS}
@@ -60,7 +61,7 @@ def _see_in_family(counters: RequestCounters, *, is_grpc: bool) -> Faults:
 
 
 def see_at_proxy(counters: RequestCounters, *, is_grpc: bool) -> Faults:
-    """For a gateway or a sidecar that counts each version by itself."""
+    """Returns the faults that a gateway or a sidecar shows if it counts each version by itself."""
     seen = (ALL - {Fault.SLOW}) | _see_durations(counters)
     if not is_grpc or (counters.source in _WITH_GRPC_STATUS and not is_mostly_unclear(counters)):
         return seen
@@ -70,12 +71,13 @@ def see_at_proxy(counters: RequestCounters, *, is_grpc: bool) -> Faults:
 
 
 def see_together(counters: RequestCounters, *, is_grpc: bool) -> Faults:
-    """For a gateway that counts both versions together. Its refusals can be those of a scanner."""
+    """Returns the faults that a gateway shows if it counts both versions together. Its refusals can be those of a
+    scanner."""
     return see_at_proxy(counters, is_grpc=is_grpc) - {Fault.REFUSALS}
 
 
 def add_up_gateways(counters: Sequence[RequestCounters]) -> RequestCounters:
-    """With the source that has counted the most."""
+    """Returns the sum of the counters of gateways, under the source that has counted the most."""
     busiest = max(counters, key=lambda part: part.requests, default=RequestCounters())
     return dataclasses.replace(add_up(counters), source=busiest.source)
 
@@ -102,7 +104,8 @@ def find_remedy(seen: Faults, at_pods: Sequence[RequestCounters], *, is_grpc: bo
 def find_blind_spots(
     at_pods: Sequence[RequestCounters], by_gateway: Sequence[RequestCounters], *, has_router: bool
 ) -> frozenset[BlindSpot]:
-    """The arguments have all that each source has counted since its start."""
+    """Returns the blind spots of a service's counters. The arguments have all that each source has counted since its
+    start."""
     endpoints = {endpoint.name for counters in at_pods for endpoint in counters.endpoints}
     has_proxy = bool(by_gateway) or not all(counters.is_from_application for counters in at_pods)
     has_only_http = all(_list_sources(counters) <= _ONLY_HTTP for counters in at_pods if counters.is_from_application)
@@ -127,7 +130,8 @@ def is_mostly_unclear(counters: RequestCounters) -> bool:
 def speaks_grpc(
     by_gateway: Sequence[RequestCounters], at_pods: Sequence[RequestCounters], *, is_declared: bool
 ) -> bool:
-    """``is_declared``: by a route or a Service. Traefik tells the protocol of each request, so it knows better."""
+    """Whether the users of a service speak gRPC. ``is_declared`` is true if a route or a Service says so. Traefik tells
+    the protocol of each request, so it knows better."""
     at_gateways = add_up_gateways(by_gateway)
     if at_gateways.source == _TRAEFIK:
         return is_mostly_unclear(at_gateways)
@@ -159,8 +163,9 @@ def _list_sources(counters: RequestCounters) -> set[str]:
 # -- probes
 
 _PROBE_MARGIN = 1.05
+"""The probes of a pod explain up to this multiple of the requests that their periods mean."""
 _PROBES_AT_START = 10
-"""The kubelet probes a pod more often until it is ready."""
+"""So many further probes are allowed for, because the kubelet probes a pod more often until it is ready."""
 
 
 def has_users(counters: RequestCounters, probe_periods: Sequence[float], running_seconds: float) -> bool:

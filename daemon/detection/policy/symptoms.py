@@ -11,13 +11,14 @@ CERTAIN = 7.0
 """Log odds of 1,000 to 1. The odds go no further, so that they turn soon after the outage begins or ends."""
 _FAR_SLOWER_TIMES = 5.0
 _LEAST_USUAL_SHARE = 0.005
-"""One ordinary error must not prove an outage, even if the baseline had none."""
+"""The lowest share of harm that counts as usual. One ordinary error must not prove an outage, even if the baseline had
+none."""
 _MOST_USUAL_SHARE = 0.9
 _LEAST_EXCESS = 0.01
 
 
 def mean_seconds(counters: RequestCounters) -> float:
-    """0 if it is unknown."""
+    """Returns the mean seconds per request, or 0 if it is unknown."""
     return counters.duration / (count_timed(counters) or math.inf)
 
 

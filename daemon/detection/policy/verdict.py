@@ -15,31 +15,31 @@ from daemon.model.verdict import JUDGED_REQUESTS, CanaryVerdict, VerdictState
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Sources:
-    """``requests`` are those that the proxy and the application have counted."""
+    """All evidence about a canary. ``requests`` are those that the proxy and the application have counted."""
 
     pods: PodHistory
     requests: Comparison
     has_traffic: bool = True
-    """Some route sends requests to the canary. Otherwise, its requests are not those of users."""
+    """Whether some route sends requests to the canary. Otherwise, its requests are not those of users."""
     awaits_weight: bool = False
-    """The canary is at 0%, and needs an open gate to leave it."""
+    """Whether the canary is at 0%, and needs an open gate to leave it."""
     problem: str = ""
     """Why the requests cannot be compared now."""
     is_silent: bool = False
-    """The ``problem`` is lost sight, which holds the release."""
+    """Whether the ``problem`` is lost sight, which holds the release."""
     inherited: str = ""
     """The suspicion of the previous leader, while this one has not measured for long enough to repeat it."""
     is_fix: bool = False
-    """Stable is known to be broken, so its speed is no standard (invariant 15)."""
+    """Whether stable is known to be broken, so that its speed is no standard (invariant 15)."""
     is_crash_final: bool = False
-    """The crashes in ``pods`` end the release, although no pod has crashed twice."""
+    """Whether the crashes in ``pods`` end the release, although no pod has crashed twice."""
     silences: Silences = dataclasses.field(default_factory=Silences)
     probes: tuple[Sign, ...] = ()
     """What Pullback's own requests show. Their good answers are no part of ``requests``."""
 
 
 def find_signs(sources: Sources, limits: DetectionLimits) -> list[Sign]:
-    """The strongest first. A failed read ends none of them."""
+    """Returns the signs of all sources, the strongest first. A failed read ends none of them."""
     signs = []
     if sources.has_traffic:
         signs = comparison.find_signs(sources.requests, limits)
@@ -67,9 +67,11 @@ def combine(
         is_empty = by_pods is not None and by_pods.has_no_ready_pod
         sign = signs[0]
         return CanaryVerdict(state, sign.text, has_no_ready_pod=is_empty, is_latency=sign.is_latency, rule=sign.rule)
+
     requests = sources.requests
     if not sources.has_traffic:
         return CanaryVerdict(VerdictState.UNKNOWN, sources.problem or "no route sends requests to the canary")
+
     undecided = comparison.describe_undecided(requests, limits)
     awaits = bool(undecided)
     if not sources.problem and (unreached := comparison.describe_unreached(requests)):

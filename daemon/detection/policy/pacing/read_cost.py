@@ -6,22 +6,28 @@ import statistics
 from collections.abc import Iterable, Sequence
 
 ACTING_SHARE = 0.016
+"""The share of a pod's time that its answers may take while the detection acts. The average answer takes longer than
+the fastest, so this leaves room below 3%."""
 REPORTING_SHARE = 0.004
-"""Of the time of a pod. The average answer takes longer than the fastest, so these leave room below 3%."""
+"""The share of a pod's time that its answers may take while the detection only reports."""
 EXTRA_SHARE = 0.005
-"""For the histograms of a sidecar, and for the application behind it."""
+"""The further share of a pod's time for the histograms of a sidecar, and for the application behind it."""
 _GATEWAY_SHARE = 0.048
-"""Of the time of each replica, which leaves room below 5%."""
+"""The share of each gateway replica's time that its answers may take, which leaves room below 5%."""
 _MAX_UNCERTAIN_GATEWAY_SECONDS = 0.15
-"""What Traefik needs for a page with 3,000 series."""
+"""The highest cost that is assumed for a gateway with few answers: what Traefik needs for a page with 3,000 series."""
 _MIN_ANSWERS = 3
+"""The cost of a read is known from so many answers on. The first answers of a process are slow, so they alone decide
+nothing."""
 _MAX_ANSWERS = 10
-"""The first answers of a process are slow, so they alone decide nothing."""
+"""The cost of a read comes from so many last answers."""
 _CERTAIN_ANSWERS = 5
+"""From so many answers on, their cost counts in full."""
 _MAX_UNCERTAIN_SECONDS = 0.1
-"""One busy moment can delay all of the first answers. It must not cause a long pause."""
+"""The highest cost that is assumed with fewer than ``_CERTAIN_ANSWERS``. One busy moment can delay all of the first
+answers, and must not cause a long pause."""
 _MIN_PAUSE_SECONDS = 0.2
-"""No measurement follows sooner than this anyway."""
+"""A pause up to this length counts as none, because no measurement follows sooner anyway."""
 _MAX_CANARY_SECONDS = 0.08
 _OUTLIER = 3.0
 

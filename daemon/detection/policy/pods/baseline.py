@@ -31,11 +31,12 @@ from daemon.model.verdict import VerdictState
 _DEPENDENCY = "a dependency can be the cause"
 _PREVIOUS = "with the previous version"
 _MIN_REQUESTS = 30
-"""Fewer requests say too little about the usual errors to be a baseline."""
+"""The fewest requests of a baseline. Fewer say too little about the usual errors."""
 _MIN_ENDPOINT_REQUESTS = 10
-"""The same for one endpoint, which is compared only for large faults."""
+"""The fewest requests of one endpoint's baseline. An endpoint is compared only for large faults."""
 _REPLACEMENT_SECONDS = 15.0
-"""A promotion replaces pods, and a gateway can count errors for each of them."""
+"""For so long, errors can be those of replaced pods. A promotion replaces pods, and a gateway can count errors for each
+of them."""
 _MILD_SECONDS = 60.0
 """Once a version has all requests, mild harm must last so long. Every service has such a bad moment now and then."""
 _CERTAIN = 12.0
@@ -44,15 +45,20 @@ _TIMES = 4.0
 """The past counts at most so many times as much as the present, because usual errors vary with the time."""
 
 _AMPLE_REQUESTS = 1000
-"""A smaller baseline can lack the usual errors by chance."""
+"""From so many requests on, the error rate of a baseline counts as exact. A smaller one can lack the usual errors by
+chance."""
 _LEAST_SHARE = 0.2
-"""Dividing by a smaller share would turn the ordinary slow requests of a service into a slow canary."""
+"""The smallest share that ``_undilute`` assumes for the canary. Dividing by less would turn the ordinary slow requests
+of a service into a slow canary."""
 
 
 class Baseline(NamedTuple):
-    """``rate``: the requests per second of the whole service. 0 if it is unknown. ``start_seconds``: how long new pods
-    of the version can harm users, and then recover. ``lifetime`` has all that the pods of stable have served, for
-    endpoints that got too few requests in the analysis."""
+    """What a service did before, as the standard for its present requests.
+
+    ``rate`` is the requests per second of the whole service, or 0 if it is unknown. ``start_seconds`` is how long new
+    pods of the version can harm users, and then recover. ``lifetime`` has all that the pods of stable have served, for
+    endpoints that got too few requests in the analysis.
+    """
 
     stable: RequestCounters
     rate: float = 0.0
@@ -71,7 +77,7 @@ class _Sample(NamedTuple):
 
 
 def find_baseline(stored: StoredComparison | None) -> Baseline | None:
-    """For a record that has only its comparison, whose sums do not tell the kinds of harm apart."""
+    """Builds a baseline for a record that has only its comparison, whose sums do not tell the kinds of harm apart."""
     if stored is None or not stored.rows:
         return None
     counts = stored.rows[0].stable.counts
@@ -90,7 +96,10 @@ def find_baseline(stored: StoredComparison | None) -> Baseline | None:
 
 
 def _find_samples(baseline: Baseline) -> dict[str, _Sample]:
-    """An endpoint that has failed in the analysis can have lost its dependency, so its earlier life does not count."""
+    """Returns the past of each endpoint that has had enough requests.
+
+    An endpoint that has failed in the analysis can have lost its dependency, so its earlier life does not count.
+    """
     failing = {one.name for one in baseline.stable.endpoints if one.failed or count_harmed(one.statuses, Harm.REFUSED)}
     earlier = [_Sample(one, baseline.lifetime.requests) for one in baseline.lifetime.endpoints]
     recent = [_Sample(one, baseline.stable.requests) for one in baseline.stable.endpoints]
@@ -100,7 +109,7 @@ def _find_samples(baseline: Baseline) -> dict[str, _Sample]:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Course:
-    """What one source has counted in ``seconds``."""
+    """The comparison of what one source has counted in ``seconds`` with the baseline."""
 
     harms: Harms = dataclasses.field(default_factory=Harms)
     seconds: float = 0.0
@@ -109,12 +118,12 @@ class Course:
     unrefused: float = 0.0
     """The requests that the service has not turned away."""
     idle_seconds: float = 0.0
-    """Since the last reading with a request."""
+    """The time since the last reading with a request."""
 
     def add(
         self, served: RequestCounters, seconds: float, baseline: Baseline, limits: DetectionLimits, share: float = 1.0
     ) -> Course:
-        """``share``: the part of these requests that the new version has got."""
+        """Adds the requests of one reading. ``share`` is the part of them that the new version has got."""
         now = self.seconds + seconds
         waited = self.idle_seconds + seconds
         accepted = served.requests - max(count_refused(served), served.rejected - served.abandoned)
@@ -124,11 +133,13 @@ class Course:
         # A quiet service has no request in most readings. What was expected in them counts for the next one.
         of_users = max(baseline.rate, unrefused / now) * waited if baseline.rate and seconds else served.requests
         expected = min(served.requests, of_users)
+
         # Nobody may be calling the other endpoints now.
         in_use = {*self.harms.endpoints, *(one.name for one in served.endpoints)}
         samples = {name: one for name, one in _find_samples(baseline).items() if name in in_use}
         endpoints = tuple(one.scale_to(_TIMES * expected) for one in samples.values())
         past = scale_counters(baseline.stable, _TIMES * expected / baseline.stable.requests, endpoints)
+
         rules = build_rules(limits, _REPLACEMENT_SECONDS)
         mild_seconds = _MILD_SECONDS if share == 1 else 0.0
         rules = {
@@ -143,6 +154,7 @@ class Course:
             rules[Harm.FAILED] = rules[Harm.FAILED]._replace(share=share)
             # Closed connections are no usual errors, and nothing else shows them. A small baseline would hide them.
             sample_size = math.inf
+
         sizes = {name: one.counters.requests for name, one in samples.items()}
         context = Context(now, 1 / _TIMES, 1.0, _CERTAIN, sample_size=sample_size)
         harms = self.harms.add(canary=served, stable=past, rules=rules, context=context, sample_sizes=sizes)
@@ -158,7 +170,8 @@ class Course:
         )
 
     def find(self, limits: DetectionLimits, application: Course, kinds: Container[Harm]) -> list[Sign]:
-        """Clear harm is only a suspicion, because nothing shows that the release is its cause."""
+        """Returns the signs of these ``kinds`` of harm against the baseline. Clear harm is only a suspicion, because
+        nothing shows that the release is its cause."""
         harms = self.harms.find(self.seconds, limits, application.harms, describe=_describe, kinds=kinds)
         signs = (*harms, *(self._find_far_slower(limits, application) if Harm.SLOW in kinds else ()))
         is_fix = self.harms.repaired_share >= FAILS_FAR_MORE
@@ -174,7 +187,10 @@ class Course:
         ]
 
     def _find_far_slower(self, limits: DetectionLimits, application: Course) -> Iterator[Sign]:
-        """A version can be slow only with all of the load. It gets as long to warm up as a canary."""
+        """Yields a sign for the service, and for each endpoint, that has stayed far slower.
+
+        A version can be slow only with all of the load. It gets as long to warm up as a canary.
+        """
         total = {} if application.harms.is_slow_by_intent(limits) else {"requests": self.slowness}
         for subject, slowness in (total | self.slow_endpoints.by_subject(limits)).items():
             if slowness.has_stayed_far_slower(limits.longest_hold):
@@ -183,7 +199,8 @@ class Course:
 
 
 def _undilute(served: RequestCounters, usual: RequestCounters, share: float) -> RequestCounters:
-    """With the durations that the canary has, if about its share of the requests is far slower than ``usual``.
+    """Returns ``served`` with the durations that the canary has, if about its share of the requests is far slower than
+    ``usual``.
 
     A service that slows down a little with its load has no such requests, and stays as it is.
     """
@@ -198,7 +215,11 @@ def _undilute(served: RequestCounters, usual: RequestCounters, share: float) -> 
 
 
 def find_dying_pods(history: PodHistory, now: float) -> list[Sign]:
-    """A pod that is down counts no failure, and Traefik counts none for a Service without ready pods."""
+    """Returns a sign if the pods of a promoted version keep dying.
+
+    Requests do not show this: a pod that is down counts no failure, and Traefik counts none for a Service without ready
+    pods.
+    """
     verdict = judge_pods(history, now)
     if verdict is None or verdict.state is not VerdictState.FAILING:
         return []
@@ -213,14 +234,15 @@ def find_dying_pods(history: PodHistory, now: float) -> list[Sign]:
 
 
 def add_lack_of_memory(sign: Sign, history: PodHistory) -> Sign:
-    """The requests can fail before enough pods have died. The page then names the better cause."""
+    """Names a lack of memory as the cause in a sign, if a pod has run out of it. The requests can fail before enough
+    pods have died, and the page then names the better cause."""
     if not has_run_out_of_memory(history):
         return sign
     return sign._replace(text=sign.text.replace(_DEPENDENCY, "a pod has run out of memory (OOMKilled)"))
 
 
 def blame_older_trouble(sign: Sign, *, has_recovered: bool) -> Sign:
-    """In the bake of a fix. The previous version had trouble too, so a revert may not help."""
+    """Rewords a sign for the bake of a fix. The previous version had trouble too, so a revert may not help."""
     text = sign.text.replace(_PREVIOUS, "earlier")
     history = "the service had recovered from the trouble before this release" if has_recovered else OLDER_TROUBLE
     return sign._replace(text=text.replace(_DEPENDENCY, history))

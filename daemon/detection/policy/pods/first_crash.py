@@ -23,7 +23,7 @@ _STRIKE_SECONDS = 120.0
 _CERTAIN_ANSWERS = 5.0
 """If a pod's share is this many requests, random routing gives it none in less than 1 of 100 cases."""
 _EXIT_PRECISION = datetime.timedelta(seconds=1)
-"""Kubernetes rounds the time of an exit down."""
+"""The precision of the time of an exit, which Kubernetes rounds down."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -55,12 +55,14 @@ class ServingPods:
         return ServingPods({**self.since, **dict.fromkeys(serving, at)}, estimates)
 
     def _list_waiting(self, history: PodHistory) -> set[str]:
-        """Answers after a crash say nothing about the time before it."""
+        """Returns the ready canary pods that are not known to have served, and have not crashed. Answers after a crash
+        say nothing about the time before it."""
         crashes, _ = history.crashes
         return {pod.name for pod in history.latest.canary if pod.is_ready} - self.since.keys() - crashes.times.keys()
 
     def has_served_before_exit(self, pod: MeasuredPod) -> bool:
-        """A late list of pods can show a crash only after the first answers of the restarted container."""
+        """Whether the pod had answered requests before its last exit. A late list of pods can show a crash only after
+        the first answers of the restarted container."""
         since = self.since.get(pod.name)
         return since is not None and (pod.last_exit_at is None or since <= pod.last_exit_at + _EXIT_PRECISION)
 

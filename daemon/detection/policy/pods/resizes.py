@@ -13,7 +13,7 @@ OUT_OF_MEMORY = "OOMKilled"
 
 
 class Resizes(NamedTuple):
-    """Of one pod, since it was first seen. ``pod`` is its last state."""
+    """The resizes of one pod since it was first seen. ``pod`` is its last state."""
 
     pod: MeasuredPod
     pending: frozenset[str] = frozenset()

@@ -19,15 +19,17 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.util.parsing.formats import describe_duration
 
 _UNREADY_SECONDS = 30.0
-"""Three probes with the default period. An outage has reached stable by then, or the canary has recovered too."""
+"""A canary fails if most of its pods stay unready for this long: three probes with the default period. An outage has
+reached stable by then, or the canary has recovered too."""
 _START_SECONDS = 600.0
-"""The same for a pod that has not been ready since its last start: the default progress deadline of a Deployment."""
+"""A canary fails if none of its pods becomes ready in this time: the default progress deadline of a Deployment. It
+applies to pods that have not been ready since their last start."""
 PROBE_SECONDS = 15.0
-"""By this time, an outage can restart the pods of stable later than those of the canary."""
+"""An outage can restart the pods of stable this much later than those of the canary."""
 _STALL_SECONDS = 3.0
 """A pod that is unready for this time before a restart was stuck. A crash makes it unready in the same moment."""
 _MIN_CRASHED_PODS = 2
-"""One crash of one pod can have any cause. The same in so many pods points at their version."""
+"""The fewest pods whose single crashes point at their version. One crash of one pod can have any cause."""
 _MAX_LAPSES = 3
 """A pod that loses its readiness so often is flapping. Fewer lapses can come from its node."""
 _LAPSE_MEMORY_SECONDS = 600.0
@@ -41,16 +43,17 @@ class PodObservation(NamedTuple):
     canary: Sequence[MeasuredPod] = ()
     stable: Sequence[MeasuredPod] = ()
     ready: int | None = None
-    """Of the canary. None if it is unknown."""
+    """The number of the canary's ready pods. None if it is unknown."""
     wanted: int = 0
     is_stable_well: bool = False
-    """At least half of its pods are ready."""
+    """Whether at least half of stable's pods are ready."""
     crashes_since: datetime.datetime | None = None
     """A crash after this time counts although this replica has not observed it."""
     is_outdated: bool = False
-    """The pods cannot be listed. That time is no evidence (invariant 8), but the earlier evidence stays (16)."""
+    """Whether the pods cannot be listed. That time is no evidence (invariant 8), but the earlier evidence stays
+    (16)."""
     stable_listed_at: float = float("inf")
-    """``stable`` shows no crash after this time."""
+    """When the pods of stable were listed. ``stable`` shows no crash after this time."""
 
 
 def observe_pods(
@@ -58,7 +61,7 @@ def observe_pods(
     workloads: tuple[Workload | None, Workload | None],
     pods: tuple[Sequence[MeasuredPod], Sequence[MeasuredPod]],
 ) -> PodObservation:
-    """Both pairs are those of canary and stable."""
+    """Returns what the workloads and the pods show now. Both pairs have the canary first, and then stable."""
     running = [_running(one) for one in pods]
     (ready, wanted), (stable_ready, stable_wanted) = map(_count_ready, workloads, running, strict=True)
     if canary.ready_pod_count is not None:
@@ -74,7 +77,8 @@ def _running(pods: Sequence[MeasuredPod]) -> list[MeasuredPod]:
 
 
 def find_crashes_since(record: CanaryRevision | None) -> datetime.datetime | None:
-    """The first traffic of the revision, but no more than the memory of crashes before its last verdict."""
+    """Returns the time from which an unobserved crash counts: the first traffic of the revision, but no more than the
+    memory of crashes before its last verdict."""
     if record is None:
         return None
     first = next((one.since for one in record.weights if one.weight), None)
@@ -90,12 +94,12 @@ def _count_ready(workload: Workload | None, pods: Sequence[MeasuredPod]) -> tupl
 
 
 class _Readiness(NamedTuple):
-    """Of a canary pod that has been ready since its last start."""
+    """The readiness of a canary pod that has been ready since its last start."""
 
     crashes: int
     unready_since: float | None = None
     lapses: tuple[float, ...] = ()
-    """When it has become unready."""
+    """The times at which the pod has become unready."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -110,7 +114,7 @@ class PodHistory:
     empty_since: float | None = None
     """Since when the canary has no ready pod."""
     stable_unwell_at: float = float("-inf")
-    """What the canary did before this time does not count."""
+    """When stable was last unwell. What the canary did before this time does not count."""
     has_served: bool = False
     ready_at: Mapping[str, float] = frozendict()
     """When each pod of both versions was last known to have been ready. Other pods have harmed no user."""
@@ -122,22 +126,26 @@ class PodHistory:
     unlisted_seconds: float = 0.0
     """For how long the pods could not be listed since ``empty_since``."""
     resizes: Mapping[str, Resizes] = frozendict()
-    """Of the pods of both versions that restart for a resize."""
+    """The resizes by pod, for the pods of both versions that restart for a resize."""
 
     def add(self, seen: PodObservation, now: float, *, has_traffic: bool) -> PodHistory:
-        """A canary that has served is also judged at a weight of 0, because it loses its weight with its pods."""
+        """Adds one observation. A canary that has served is also judged at a weight of 0, because it loses its weight
+        with its pods."""
         if not (has_traffic or (self.has_served and seen.wanted)):
             return PodHistory()
+
         evictions = self._find_evictions(seen, now)
         resizable = (pod for pod in (*seen.canary, *seen.stable) if pod.restart_sizes)
         resizes = {pod.name: self.resizes.get(pod.name, Resizes(pod)).observe(pod) for pod in resizable}
         seen = seen._replace(canary=_discount(seen.canary, resizes), stable=_discount(seen.stable, resizes))
+
         ready_at = {name: at for name, at in self.ready_at.items() if now - at < _LAPSE_MEMORY_SECONDS}
         ready_at |= {pod.name: now for pod in (*seen.canary, *seen.stable) if pod.is_ready or pod.has_lapsed}
         crashes = self._count_crashes(seen, now)
         unlisted = now - self.observed_at if seen.is_outdated and self.observed_at is not None else 0.0
         followed = {pod.name: _follow(self._find_readiness(pod, resizes), pod, now, unlisted) for pod in seen.canary}
         empty_since = now if self.empty_since is None else self.empty_since
+
         return PodHistory(
             latest=seen,
             crashes=(
@@ -164,16 +172,17 @@ class PodHistory:
         return len(unready | restarted) / max(1, len(self.latest.canary))
 
     def counts_since(self, now: float) -> float:
-        """Earlier lapses are forgotten, or stable has had them too."""
+        """The time from which a lapse counts against the canary. Earlier ones are too old, or stable had them too."""
         return max(self.stable_unwell_at, now - _LAPSE_MEMORY_SECONDS)
 
     def _find_readiness(self, pod: MeasuredPod, resizes: Mapping[str, Resizes]) -> _Readiness | None:
-        """After a restart for a resize, a pod gets the time of any start."""
+        """Returns the known readiness of a pod. After a restart for a resize it is None, so that the pod gets the time
+        of any start."""
         before, after = (known.get(pod.name, Resizes(pod)).restarts for known in (self.resizes, resizes))
         return self.readiness.get(pod.name) if before == after else None
 
     def _count_crashes(self, seen: PodObservation, now: float) -> Crashes:
-        """Those of canary pods that have been ready, while stable was well."""
+        """Returns the crashes that count: those of canary pods that have been ready, while stable was well."""
         before = self.crashes[0]
         found = _recall(before, seen.canary, seen.crashes_since).observe(seen.canary, now)
         times = {}
@@ -202,7 +211,8 @@ def _discount(pods: Sequence[MeasuredPod], resizes: Mapping[str, Resizes]) -> li
 
 
 def _recall(crashes: Crashes, pods: Sequence[MeasuredPod], since: datetime.datetime | None) -> Crashes:
-    """A new leader has not seen the last crash of a pod, but the pod's status has its time."""
+    """Prepares ``crashes`` to count the last crash of each unknown pod, if it came after ``since``. A new leader has
+    not seen that crash, but the pod's status has its time."""
     known = {pod.name for pod in crashes.pods}
     restarted = (pod for pod in pods if pod.name not in known and not pod.is_down)
     missed = (pod for pod in restarted if since and pod.last_exit_at and pod.last_exit_at > since)
@@ -225,19 +235,21 @@ def _follow(known: _Readiness | None, pod: MeasuredPod, now: float, unlisted_sec
 def judge_pods(
     history: PodHistory, now: float, *, awaits_weight: bool = False, is_crash_final: bool = False
 ) -> CanaryVerdict | None:
-    """None if the pods show no difference.
+    """Judges the canary by the states of its pods. Returns None if they show no difference from stable.
 
-    ``awaits_weight``: a suspicion would keep the canary at 0%. Only requests show whether a pod crashes again.
-    ``is_crash_final``: the canary gets no second chance, as ``first_crash`` decides.
+    With ``awaits_weight``, a suspicion would keep the canary at 0%, and only requests show whether a pod crashes again.
+    With ``is_crash_final``, the canary gets no second chance, as ``first_crash`` decides.
     """
     is_empty = history.empty_since is not None
     crashes, is_loop = compare_crashes(*history.crashes, now)
     exits = sorted({pod.last_exit for pod in _crashed_pods(history)} - {""})
     crashes += f" ({', '.join(exits)})" if crashes and exits else ""
+
     is_fatal = is_crash_final or is_loop or _have_most_crashed(history, now)
     fault = crashes if crashes and is_fatal else _find_unready_fault(history, now)
     if fault and not history.latest.is_outdated:
         return CanaryVerdict(VerdictState.FAILING, fault, has_no_ready_pod=is_empty, rule=RuleName.PODS)
+
     unready = "no pod of the canary is ready" if is_empty else _describe_unready(history)
     evidence = "; ".join(filter(None, (unready, crashes))) or fault
     if awaits_weight and not (unready or history.stalls or fault):
@@ -290,16 +302,20 @@ def _find_unready_fault(history: PodHistory, now: float) -> str:
 
     if (times := history.evictions.values()) and max(times) - min(times) >= PROBE_SECONDS:
         return f"{len(times)} canary pods were evicted for their own use of memory or disk, and none of stable"
+
     if 2 * (stuck := sum(has_lasted(one.unready_since, _UNREADY_SECONDS) for one in known)) > len(pods):
         duration = describe_duration(_UNREADY_SECONDS)
         return f"{stuck} of {len(pods)} canary pods have been unready for {duration}, while stable is ready"
+
     earliest = history.counts_since(now)
     stalled = sum(earliest < since <= now - PROBE_SECONDS for since in history.stalls.values())
     if 2 * stalled > len(pods):
         return f"{stalled} of {len(pods)} canary pods were unready until a restart, while stable is ready"
+
     flapping = sum(len(one.lapses) >= _MAX_LAPSES and one.lapses[0] > earliest for one in known)
     if 2 * flapping > len(pods):
         return f"{flapping} of {len(pods)} canary pods have become unready {_MAX_LAPSES} times, while stable is ready"
+
     is_start_overdue = has_lasted(history.empty_since, _START_SECONDS + history.unlisted_seconds)
     if is_start_overdue and not all(pod.is_node_lost for pod in pods):
         return f"no pod of the canary has become ready in {describe_duration(_START_SECONDS)}, while stable is ready"
@@ -307,7 +323,7 @@ def _find_unready_fault(history: PodHistory, now: float) -> str:
 
 
 def _describe_unready(history: PodHistory) -> str:
-    """Empty unless a larger part of the canary's pods has become unready than of stable's."""
+    """Says how many canary pods have become unready. Empty unless their part is larger than on stable."""
     canary = history.latest.canary
     stable = history.latest.stable
     new = sum(one.unready_since is not None for one in history.readiness.values())

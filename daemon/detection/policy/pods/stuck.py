@@ -28,13 +28,17 @@ from daemon.model.weights import FULL_PERCENT
 from daemon.util.parsing.formats import describe_duration
 
 _PAUSE_SECONDS = 2.0
-"""Beyond the timeout of the readiness probe. A healthy pod can pause for so long, for example to collect garbage."""
+"""A pod is stuck once its silence exceeds the timeout of its readiness probe by this much. A healthy pod can pause for
+so long, for example to collect garbage."""
 _TIMES_BUSY = 2.0
-"""After four strikes at most, the kubelet is then the first to take the users, by default."""
+"""After a pod answers again, the next silence must be so many times as long. After four strikes at most, the kubelet is
+then the first to take the users, by default."""
 _DEAD_SECONDS = 300.0
-"""No request takes so long. This ends a release whose readiness probe is more patient still (invariant 19)."""
+"""A canary whose pods are silent for this long fails, because no request takes so long. This ends a release whose
+readiness probe is more patient still (invariant 19)."""
 _MIN_ACCEPTED = 2
-"""A policy can begin to drop packets just after one connection."""
+"""A silent pod must have accepted so many calls, because a policy can begin to drop packets just after one
+connection."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -44,7 +48,7 @@ class Calls:
     timeout: float
     has_answered: bool = False
     accepted: int = 0
-    """The calls that it has accepted since its last answer."""
+    """The calls that the process has accepted since its last answer."""
     silent_since: float = math.inf
 
     def accept(self, now: float) -> Calls:
@@ -54,7 +58,7 @@ class Calls:
         return Calls(self.timeout, has_answered=True)
 
     def refuse(self) -> Calls:
-        """A refused or closed connection is no silence. The rules for crashes and for lost sight apply."""
+        """Notes a refused or closed connection, which is no silence. The rules for crashes and for lost sight apply."""
         return Calls(self.timeout, self.has_answered)
 
 
@@ -78,18 +82,20 @@ class Silences:
         return dataclasses.replace(self, stable_answered_at=max(self.stable_answered_at, sent_at))
 
     def note_answer(self, pod: Calls, now: float) -> Silences:
-        """``pod`` has the calls before its answer."""
+        """Raises the patience if a pod that seemed stuck answers. ``pod`` has the calls before its answer."""
         if not self._is_stuck(pod):
             return self
         return dataclasses.replace(self, patience=_TIMES_BUSY * (now - pod.silent_since))
 
     def find(self) -> Iterator[Sign]:
-        """Single pods only hold the release: their node can be the cause, and the kubelet takes their users."""
+        """Yields a suspicion if any pod is stuck. Single pods only hold the release: their node can be the cause, and
+        the kubelet takes their users."""
         if seconds := self._list_seconds():
             yield Sign(self._describe(), Level.SUSPECTED, seconds=max(seconds), rule=RuleName.STUCK_PODS)
 
     def apply(self, verdict: CanaryVerdict) -> CanaryVerdict:
-        """A strike for as long as most pods are stuck. Harm to all users is left to the rules that page."""
+        """Turns the verdict into a strike for as long as most pods are stuck. Harm to all users is left to the rules
+        that page."""
         if self.stuck_share <= MOST or verdict.state is VerdictState.FAILING or verdict.memory.weight == FULL_PERCENT:
             return verdict
         is_dead = min(self._list_seconds()) >= _DEAD_SECONDS

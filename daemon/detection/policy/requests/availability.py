@@ -18,16 +18,19 @@ _OF_WEIGHT = 0.02
 _OF_EARLIER = 0.25
 _MEMORY_SECONDS = 30.0
 _SUSPECTED_SECONDS = 1.0
+"""A lack of completed requests is suspected after this time."""
 _CONFIRMED_SECONDS = 11.0
-"""The second is longer than a stall of a pod, and than the time in which proxies learn a new weight."""
+"""A lack of completed requests is confirmed after this time. It is longer than a stall of a pod, and than the time in
+which proxies learn a new weight."""
 _SUSPECTED_REQUESTS = 20
 _CONFIRMED_REQUESTS = 100
 _MIN_RATE = 1.0
-"""Missing requests per second. Health checks of load balancers, which only reach stable, can explain fewer."""
+"""The fewest missing requests per second that count. Health checks of load balancers, which only reach stable, can
+explain fewer."""
 _SIGNIFICANT = 3.0
 _LATEST_REQUESTS = 100.0
 _EXACT = 1000.0
-"""A weight is no sample, so it counts as many requests."""
+"""The factor by which the requests that a weight means count more in a test, because a weight is no sample."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,7 +53,8 @@ class _Period:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Completions:
-    """``gap`` is the time up to now in which the canary completes too few requests, ``earlier`` the time before."""
+    """Compares the completed requests of the canary with its weight. ``gap`` is the time up to now in which it
+    completes too few, and ``earlier`` the time before."""
 
     earlier: _Period = _Period()
     gap: _Period = _Period()
@@ -59,7 +63,7 @@ class Completions:
     """About the last hundred requests."""
 
     def add(self, canary: float, stable: float, seconds: float, weight: float) -> Completions:
-        """``weight`` in percent, above 0 and below 100."""
+        """Adds the completed requests of one interval. ``weight`` is in percent, above 0 and below 100."""
         if weight < self.weight:
             return Completions(weight=weight)
         new = _Period(seconds, canary, stable, stable * weight / (100 - weight))
@@ -90,7 +94,8 @@ class Completions:
         return self._lacks(_SUSPECTED_REQUESTS, _SUSPECTED_SECONDS)
 
     def is_confirmed(self, request_seconds: float) -> bool:
-        """``request_seconds``: how long a request can take on stable."""
+        """Whether the canary has lacked many requests for a long time. ``request_seconds`` is how long a request can
+        take on stable."""
         return self._lacks(_CONFIRMED_REQUESTS, _CONFIRMED_SECONDS + request_seconds)
 
     def is_below(self, share: float) -> bool:
@@ -101,7 +106,8 @@ class Completions:
         return ratio >= _SIGNIFICANT
 
     def lacks_share(self, share: float) -> bool:
-        """As ``is_below``, but by many requests without a test."""
+        """Whether the canary has recently completed less than this part of the requests of its weight. Unlike
+        ``is_below``, it needs many requests, and uses no test."""
         recent = self.earlier.add(self.gap)
         is_enough = min(recent.expected, recent.stable) >= _CONFIRMED_REQUESTS and recent.seconds >= _CONFIRMED_SECONDS
         return is_enough and recent.canary < share * recent.expected
@@ -122,7 +128,7 @@ class Completions:
 
 
 _IDLE_REQUESTS = 2
-"""In progress in a pod without users: a probe, and the read of its metrics."""
+"""So many requests can be in progress in a pod without users: a probe, and the read of its metrics."""
 _MIN_WAITING = 3
 _TIMES_STABLE_WAITING = 2.0
 _HANGING_SECONDS = 10.0
@@ -130,7 +136,8 @@ _HANGING_SECONDS = 10.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Backlog:
-    """``requests`` are in progress on the canary. For ``seconds``, each pod has had far more than a stable pod."""
+    """The ``requests`` that are in progress on the canary. For ``seconds``, each pod has had far more than a stable
+    pod."""
 
     requests: float = 0.0
     seconds: float = 0.0
@@ -172,7 +179,8 @@ class Crashes:
     times: Mapping[str, tuple[float, ...]] = frozendict()
 
     def observe(self, pods: Sequence[MeasuredPod], now: float) -> Crashes:
-        """Crashes before a pod is first seen count only if it is still down."""
+        """Adds the crashes since the last observation. Those before a pod is first seen count only if it is still
+        down."""
         known = {pod.name: pod.crashes for pod in self.pods}
         times = {}
         for pod in pods:

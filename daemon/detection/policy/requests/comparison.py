@@ -49,7 +49,7 @@ from daemon.util.parsing.formats import describe_duration
 _FAILURES_PART = 0.7
 """The share of ``false_alarm`` for the test on the failures that the pods count. It finds the rarest faults."""
 _GATEWAY_PART = 0.2
-"""The share of ``false_alarm`` for the same test on the counters of the gateways."""
+"""The share of ``false_alarm`` for the test on the failures that the gateways count."""
 _OTHER_PART = 0.02
 """The share of ``false_alarm`` for each of the five kinds of harm. All shares add up to 1."""
 _BURST_SECONDS = 5.0
@@ -69,13 +69,14 @@ _TIMES_ABANDONED = 3.0
 _MORE_REJECTED = 0.03
 """Clients cause most rejections, so only a share that is so much higher is reported."""
 _SIGNIFICANT = 12.0
-"""The log-likelihood ratio for that report. It holds nothing, so it must be certain to be worth a message."""
+"""The log-likelihood ratio for a report of more rejections. It holds nothing, so it must be certain to be worth a
+message."""
 _FEW_REQUESTS = 300
 """Below so many requests, any excess of failures delays the promotion."""
 _MANY_REQUESTS = 3000
 """From so many requests, the test has had its chance, and no excess delays the promotion."""
 _NOTABLE = 2.0
-"""Between those numbers, an excess with this log-likelihood ratio delays the promotion."""
+"""Between ``_FEW_REQUESTS`` and ``_MANY_REQUESTS``, an excess with this log-likelihood ratio delays the promotion."""
 _GOES_ON = 0.1
 """An excess has ended if the recent share of failures is below this part of the overall one."""
 _TROUBLE = 0.02
@@ -83,7 +84,8 @@ _TROUBLE = 0.02
 _MIN_SECONDS = 2.0
 """The median time to a finding with very many requests."""
 _MIN_SECONDS_OF_ONE_POD = 8.0
-"""The same for a single pod, whose bad moment must first have time to pass."""
+"""The median time to a finding with very many requests to a single pod, whose bad moment must first have time to
+pass."""
 _FEW_FAILURES = 0.15
 """Below this share, failures at a gateway can be the retries of a few bad requests."""
 _MOST = 0.6
@@ -91,29 +93,31 @@ _MOST = 0.6
 _BUSY_RATE = 75.0
 """From so many requests per second, a few bad seconds of a canary look like proof."""
 _NEARLY_ALL = 0.8
-"""Of a canary's failures, this part points at one pod. Of its answers, it leaves too few to be the first ones."""
+"""One pod with this part of a canary's failures is their cause. If this part of its answers is late, too few are left
+to be the first ones."""
 _HISTOGRAM_MEMORY_SECONDS = 300.0
 """Stable's usual duration comes from about this time, so that it follows the load."""
 _UNREAD_SECONDS = 60.0
 """How long a difference between pods stands while only gateways are read."""
 _UNREACHED_SECONDS = 20.0
-"""Twice the time in which proxies learn a weight."""
+"""A canary can count as unreached after this time: twice the time in which proxies learn a weight."""
 _RATE_MEMORY_SECONDS = 30.0
 """The request rates come from about this time, so that they follow a new weight."""
 _LONGEST_REQUEST_SECONDS = 120.0
 """No request gets more time than this to complete, or a histogram of streams would excuse every hang."""
 _DAY_SECONDS = 86_400.0
-"""No release lasts so long, so the status names no longer time to a finding."""
+"""The longest time to a finding that the status names. No release lasts so long."""
 _SUSPICIOUS_RISE = 1.0
 """If the evidence of the test has risen so far, the canary is read more often."""
 _HISTOGRAM_SECONDS = 15.0
-"""Envoy updates its histograms every five seconds, they are read as often, and the first answers take seconds too."""
+"""How long the first durations can be missing. Envoy updates its histograms every five seconds, they are read as often,
+and the first answers take seconds too."""
 _SLOW_START_SECONDS = 1.0
 """If its clients give up from the start, a canary whose answers take longer on average is slow, and not silent."""
 _FAST_SECONDS = 8.0
 """A canary was fast if it had hardly any late answer for so long. A late answer is counted only when it ends."""
 _RARELY = 0.01
-"""This share of late answers is "hardly any"."""
+"""A canary that was fast has had at most this share of late answers."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -124,7 +128,7 @@ class Comparison:
     total: Counts = NO_REQUESTS
     seconds: float = 0.0
     failed_by_pod: ByPod = ()
-    """Requests of the canary pods, in the last seconds."""
+    """The failed requests of each canary pod in the last seconds."""
     histogram: RequestCounters = NO_COUNTERS
     rates: tuple[float, float] = (0.0, 0.0)
     """Requests per second of canary and stable in the last seconds."""
@@ -138,15 +142,17 @@ class Comparison:
     """The fraction of the canary's pods that is read, divided by that of stable's."""
     backlog: Backlog = dataclasses.field(default_factory=Backlog)
     served_by_pod: ByPod = ()
-    """All requests of the canary pods."""
+    """All requests of each canary pod."""
     counted: tuple[Load, Load] = (Load(), Load())
-    """As ``loads``, but from the gateways if they are used."""
+    """The recent requests of canary and stable by the gateways if they are used, and otherwise the same as
+    ``loads``."""
     slowness: Slowness = dataclasses.field(default_factory=Slowness)
     gateway_slowness: Slowness = dataclasses.field(default_factory=Slowness)
     lost_pods: LostPods = dataclasses.field(default_factory=LostPods)
     pods_read_at: float = 0.0
+    """When the pods were last read, on the scale of ``seconds``."""
     gateway_read_at: float = 0.0
-    """Both in ``seconds``."""
+    """When the gateways were last read, on the scale of ``seconds``."""
     harms: Harms = dataclasses.field(default_factory=Harms)
     gateway_harms: Harms = dataclasses.field(default_factory=Harms)
     silence: Silence = dataclasses.field(default_factory=Silence)
@@ -154,17 +160,17 @@ class Comparison:
     clear_requests: tuple[float, float] = (0.0, 0.0)
     """The requests of the canary whose outcome the pods and the gateways know."""
     is_by_gateway: bool = False
-    """The gateways count most requests of the canary, so the sums are theirs."""
+    """Whether the gateways count most requests of the canary, so that the sums are theirs."""
     is_after_strike: bool = False
     has_hung: bool = False
-    """Users waited in vain, or for seconds, for the requests that the canary still had at its strike."""
+    """Whether users waited in vain, or for seconds, for the requests that the canary still had at its strike."""
     unanswered: Unanswered = dataclasses.field(default_factory=Unanswered)
     slow_endpoints: SlowEndpoints = dataclasses.field(default_factory=SlowEndpoints)
     uncounted: Uncounted = dataclasses.field(default_factory=Uncounted)
     given_up: tuple[GivenUp, GivenUp] = (GivenUp(), GivenUp())
 
     def restart(self, *, is_after_strike: bool) -> Comparison:
-        """For a canary that gets its traffic, or loses it."""
+        """Begins the comparison anew for a canary that gets its traffic, or loses it."""
         return Comparison(
             harms=self.harms.restart(self.unanswered.list_harmful()),
             gateway_harms=self.gateway_harms.restart(),
@@ -185,7 +191,7 @@ class Comparison:
 
     @property
     def evidence(self) -> float:
-        """That of the sequential tests. Independent requests reach 1000 in 1 of 1000 healthy revisions."""
+        """The evidence of the sequential tests. Independent requests reach 1000 in 1 of 1000 healthy revisions."""
         return max(self.failures.evidence.value * _FAILURES_PART, self.gateway_failures.evidence.value * _GATEWAY_PART)
 
 
@@ -220,6 +226,7 @@ def add_interval(
         added = _add_pods(
             before=added, canary=canary, stable=stable, sums=of_pods, seconds=covered, limits=limits, split=split
         )
+
     sums = (gateway.canary, gateway.stable) if gateway and added.is_by_gateway else of_pods
     served, baseline = (_with_hung_as_failed(one, added, limits) for one in sums)
     added = _add_answers(
@@ -231,6 +238,7 @@ def add_interval(
         limits=limits,
         gateway=gateway,
     )
+
     kept = min(math.exp(-seconds / _RATE_MEMORY_SECONDS), before.seconds / now)
     recent = math.exp(-seconds / recent_load.MEMORY_SECONDS)
     rejected = (round(count) for one in sums for count in (one.requests, _count_rejected(one)))
@@ -317,10 +325,12 @@ def _add_answers(
         return dataclasses.replace(before, completions=Completions(), lost_pods=LostPods(), silence=Silence())
     if not (before.is_by_gateway or all(read)):
         return before
+
     new = max(0.0, sums[0].requests - sums[0].abandoned)
     old = max(0.0, sums[1].requests - sums[1].abandoned - sums[1].bypassed)
     lost_pods = before.lost_pods.add(split, read[0], (new, old), seconds)
     scales = (1.0, 1.0) if before.is_by_gateway else (split.canary_pods / read[0], split.stable_pods / read[1])
+
     completions = Completions()
     silence = Silence()
     # A gateway that has never counted a canary without known pods may use another name for it.
@@ -343,6 +353,7 @@ def _add_answers(
                 applies_weight=applies_weight,
                 has_detour=split.has_detour,
             )
+
     ratio = scales[1] / (scales[0] or math.inf)
     return dataclasses.replace(before, completions=completions, lost_pods=lost_pods, silence=silence, read_ratio=ratio)
 
@@ -363,6 +374,7 @@ def _add_harms(
         rules[Harm.ABANDONED] = rules[Harm.ABANDONED]._replace(seconds=rules[Harm.SLOW].seconds)
     elif _has_become_late(harms, known, limits):
         rules[Harm.SLOW] = rules[Harm.SLOW]._replace(seconds=rules[Harm.ABANDONED].seconds)
+
     cluster = max(known.failures.clusters.size, known.gateway_failures.clusters.size)
     needed = math.log(_threshold(limits, _OTHER_PART))
     context = Context(
@@ -397,7 +409,8 @@ def _is_slow_start(known: Comparison, limits: DetectionLimits) -> bool:
 
 
 def _are_endpoints_slow_from_start(harms: Harms) -> bool:
-    """An application also counts the answers for which its clients, and so its sidecar, have not waited."""
+    """Whether clients have given up from the start, while the endpoints answer slowly. An application also counts the
+    answers for which its clients, and so its sidecar, have not waited."""
     served = [scope.canary for scope in harms.endpoints.values()]
     watch = harms.total.find_watch(Harm.ABANDONED)
     is_from_start = watch.run is not None and watch.run.is_from_start
@@ -437,6 +450,7 @@ def _add_pods(
     so_far |= {pod.pod: so_far.get(pod.pod, 0.0) + pod.counters.requests for pod in canary}
     canary = [_with_age(pod, so_far[pod.pod]) for pod in canary]
     backlog = before.backlog.add(canary, stable, seconds)
+
     failed = failures_by_location(canary, stable)
     failures = before.failures.add(
         canary=failed,
@@ -445,12 +459,14 @@ def _add_pods(
         allowance=_failure_allowance(canary, limits),
         threshold=_threshold(limits, _FAILURES_PART),
     )
+
     recent = math.exp(-seconds / recent_load.MEMORY_SECONDS)
     ratio = _find_ratio(split)
     if split is not None and split.canary_pods and split.stable_pods and canary and stable:
         ratio *= len(canary) / split.canary_pods * split.stable_pods / len(stable)
     is_by_request = split is not None and split.is_binding and not split.has_detour
     routing = Routing.BY_REQUEST if is_by_request else Routing.BY_CONNECTION
+
     return dataclasses.replace(
         before,
         failures=failures,
@@ -502,16 +518,18 @@ def _add_gateway(
     limits: DetectionLimits,
     split: TrafficSplit | None,
 ) -> Comparison:
-    """Gateways do not tell which pod has failed, so each version counts as one pod."""
+    """Adds one interval of the gateways. They do not tell which pod has failed, so each version counts as one pod."""
     test = before.gateway_failures
     if gateway is None:
         return before
+
     new, old = (_with_hung_as_failed(one, before, limits) for one in (gateway.canary, gateway.stable))
     canary = [PodInterval("", new, gateway.seconds_serving)]
     stable = [PodInterval("", old)]
     allowance = _failure_allowance(canary, limits, _burst_seconds(before.lost_pods, gateway))
     has_retries = not _are_connections_lost(before.loads[0], before.counted[0])
     allowance = dataclasses.replace(allowance, has_retries=has_retries)
+
     sums = (gateway.canary, gateway.stable)
     threshold = _threshold(limits, _GATEWAY_PART)
     unanswered = before.unanswered.add_sent(sums, before.counted[1].mean, before.seconds)
@@ -519,6 +537,7 @@ def _add_gateway(
     if are_closed and not has_stable_trouble(before):
         # The ordinary errors of an application excuse no closed connection. The counters of the pods compare those.
         sums = with_only_closed(gateway.canary), with_only_closed(gateway.stable)
+
     return dataclasses.replace(
         before,
         gateway_failures=test.add(
@@ -552,7 +571,7 @@ def _are_connections_lost(at_pods: Load, at_gateway: Load) -> bool:
 
 
 def find_signs(comparison: Comparison, limits: DetectionLimits) -> list[Sign]:
-    """The strongest first."""
+    """Returns the signs of all rules about requests, the strongest first."""
     signs = [*_find_errors(comparison, limits), *_find_hangs(comparison, limits), *_find_slowness(comparison, limits)]
     for harms in (comparison.harms, comparison.gateway_harms):
         signs += harms.find(comparison.seconds, limits, comparison.harms)
@@ -667,13 +686,15 @@ def describe_unreached(comparison: Comparison) -> str:
 
 
 def describe_lasting_silence(comparison: Comparison) -> str:
-    """Of a canary to which sidecars route, once more time is unlikely to prove that it loses requests. Else empty."""
+    """Describes the silence of a canary to which sidecars route, once more time is unlikely to prove that it loses
+    requests. Empty until then."""
     sign = _find_silence(comparison) if comparison.silence.is_undecidable else None
     return sign.text if sign is not None and sign.is_unproved else ""
 
 
 def _may_be_unreached(comparison: Comparison) -> bool:
-    """A Service divides connections, and not requests. No hold makes a caller connect again."""
+    """Whether the canary can lack requests only because no caller has connected to it. A Service divides connections,
+    and not requests, and no hold makes a caller connect again."""
     if comparison.is_by_gateway or comparison.total.canary >= JUDGED_REQUESTS:
         return False
     has_harmed = comparison.is_after_strike or comparison.has_hung

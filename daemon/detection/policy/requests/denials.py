@@ -20,7 +20,7 @@ from daemon.model.measurements import Harm, RequestCounters, Statuses
 
 _RULE = Rule(times=1.5, tolerance=0.01, seconds=7.0)
 _CERTAIN = 5.0
-"""A log-likelihood ratio of "they replace good answers" to "they come in addition"."""
+"""The log-likelihood ratio of "the denials replace good answers" to "they come in addition" that makes them harm."""
 _ENOUGH_DENIALS = 24
 _ENOUGH_SECONDS = 15.0
 """Random routing hides a lack of 10% in a thousand requests. But a proxy rarely keeps a scanner on one version, so
@@ -29,13 +29,14 @@ _LEAST_SHARE = 0.75
 """With less of its weight's requests, the canary probably gets other kinds of requests than stable."""
 _DEVIATIONS = 2.5
 _DEVIATIONS_AGAIN = 1.75
-"""After a strike, which has had evidence of its own."""
+"""After a strike, so many standard deviations rule out renamed assets. The strike has had evidence of its own."""
 _MUTUAL_PART = 2 / 3
 _MOST = 0.5
 
 
 class Denial(enum.Enum):
-    """Each kind is compared by itself. Otherwise, the usual 404 and redirects of a site would hide new 403."""
+    """A kind of denial, with its statuses. Each kind is compared by itself. Otherwise, the usual 404 and redirects of a
+    site would hide new 403."""
 
     DENIED = frozenset({"401", "402", "403", "405", "407", "419", "421", "451", "grpc7", "grpc16"})
     MISSING = frozenset({"404", "410", "grpc5"})
@@ -45,7 +46,7 @@ class Denial(enum.Enum):
         return sum(count for status, count in statuses if _KINDS.get(_spell(status.name)) is self)
 
     def name_status(self, statuses: Statuses) -> str:
-        """The most frequent one of this kind."""
+        """Returns the most frequent status of this kind."""
         counts = {status.name: count for status, count in statuses if _KINDS.get(_spell(status.name)) is self}
         return max(counts, key=counts.__getitem__, default="")
 
@@ -62,7 +63,7 @@ def _spell(status: str) -> str:
 
 
 class _Sums(NamedTuple):
-    """Of one run. ``expected``: the canary's requests by its weight.
+    """The sums of one run of denials. ``expected`` are the canary's requests by its weight.
 
     The squares are those of each interval's deviation from the weight, with and without the denials. The smaller sum
     estimates the variance of the routing, which is far lower at a gateway that takes turns.
@@ -87,7 +88,8 @@ class _Watched(NamedTuple):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Denials:
-    """``usually_missing``: the requests of stable and its missing pages, while the canary had no weight."""
+    """Compares each kind of denial between the versions. ``usually_missing`` has the requests of stable and its missing
+    pages, while the canary had no weight."""
 
     watched: Mapping[Denial, _Watched] = frozendict()
     canary_requests: float = 0.0
@@ -95,7 +97,7 @@ class Denials:
     usually_missing: Tally = (0.0, 0.0)
 
     def restart(self, stable_requests: float, stable_statuses: Statuses) -> Denials:
-        """The arguments are all that stable has served since the last restart."""
+        """Begins the comparison anew. The arguments are all that stable has served since the last restart."""
         if self.stable_requests:
             return Denials()  # the canary has had a weight, so stable can have lacked its assets
         return Denials(usually_missing=(stable_requests, Denial.MISSING.count(stable_statuses)))
@@ -104,6 +106,7 @@ class Denials:
         """Adds one interval. Without a weight, nothing tells how many good answers the canary should have."""
         if context.routing is Routing.UNKNOWN or context.ratio == math.inf:
             return self
+
         watched = {}
         for kind in Denial:
             new = canary.requests, min(canary.requests, kind.count(canary.statuses))
@@ -116,12 +119,14 @@ class Denials:
             if watch.run is None:
                 watched[kind] = _Watched(watch, _Sums())
                 continue
+
             sums = _add_to_sums(sums, kind, canary=canary, stable=stable, ratio=context.ratio)
             is_renamed = kind is Denial.MISSING and _can_be_renamed_assets(
                 watch.run, sums, self.usually_missing, context
             )
             is_replacing = not is_renamed and _replaces_good_answers(watch.run, sums, context.routing)
             watched[kind] = _Watched(watch, sums, is_replacing, is_renamed)
+
         requests = self.canary_requests + canary.requests, self.stable_requests + stable.requests
         return Denials(watched, *requests, self.usually_missing)
 
@@ -130,12 +135,13 @@ class Denials:
         return Denial.MISSING in self.watched and self.watched[Denial.MISSING].are_assets
 
     def find_unrefuted(self) -> Watch | None:
-        """Statuses such as 401 and 403. Missing pages and redirects come in bursts on healthy sites too."""
+        """Returns the watch of statuses such as 401 and 403, while it has a run. Missing pages and redirects are left
+        out, because they come in bursts on healthy sites too."""
         watched = self.watched.get(Denial.DENIED)
         return watched.watch if watched is not None and watched.watch.run is not None else None
 
     def find(self) -> Iterator[tuple[Denial, Watch]]:
-        """The kinds that replace good answers."""
+        """Yields the kinds of denial that replace good answers, each with its watch."""
         return ((kind, watched.watch) for kind, watched in self.watched.items() if watched.are_replacing)
 
 
@@ -155,7 +161,8 @@ def _add_to_sums(sums: _Sums, kind: Denial, canary: RequestCounters, stable: Req
 
 
 def _count_other_errors(counters: RequestCounters, kind: Denial) -> float:
-    """A redirect is the good answer to a form, so a 403 in its place is harm."""
+    """Counts the failures and the refusals of other kinds, without redirects. A redirect is the good answer to a form,
+    so a 403 in its place is harm."""
     refused = sum(count for status, count in counters.statuses if status.harm is Harm.REFUSED)
     others = refused - sum(own.count(counters.statuses) for own in {kind, Denial.REDIRECTED})
     return counters.failed + others

@@ -10,22 +10,24 @@ from typing import NamedTuple
 from daemon.model.measurements import GIVEN_UP, RequestCounters, add_up
 
 _PATIENCE_SECONDS = 4.0
+"""A request can be under way for this time, plus ``_TIMES_USUAL`` times stable's mean."""
 _TIMES_USUAL = 3.0
-"""A request can be under way for the first time, plus so many times stable's mean."""
+"""A request can be under way for so many times stable's mean, plus ``_PATIENCE_SECONDS``."""
 _FEW = 3
 _MEMORY_SECONDS = 10.0
 
 
 class GivenUp(NamedTuple):
-    """Of one version. ``waiting`` requests have begun, have no answer, and do not count as given up yet. ``begun`` are
-    the requests of the last ``seconds``."""
+    """The unanswered requests of one version. ``waiting`` requests have begun, have no answer, and do not count as
+    given up yet. ``begun`` are the requests of the last ``seconds``."""
 
     waiting: float = 0.0
     begun: float = 0.0
     seconds: float = 0.0
 
     def add(self, served: RequestCounters, seconds: float, usual_seconds: float) -> tuple[GivenUp, RequestCounters]:
-        """Also returns the counters of the interval, with the requests that are now known to be given up."""
+        """Adds one interval. Returns the new state, and the counters of the interval with the requests that are now
+        known to be given up."""
         if not (served.unanswered or self.waiting):
             return GivenUp(), served
         kept = math.exp(-seconds / _MEMORY_SECONDS)

@@ -44,15 +44,18 @@ _SLOW_TOLERANCE = 0.01
 _MOST = 0.5
 """More than this share is "most" in every rule of this module."""
 FAILS_FAR_MORE = 0.25
-"""Errors are fast. If stable has this many more, they explain a difference in the durations."""
+"""If the error share of stable is higher by this much, that explains a difference in the durations, because errors
+are fast."""
 _NEARLY_ALL = 0.95
-"""Clients can cause many 429 by themselves. A canary that gives no other answer serves nobody."""
+"""The share of 429 from which throttling is harm. Clients can cause many by themselves, but a canary that gives no
+other answer serves nobody."""
 _CAN_BE_INTENDED = frozenset({Harm.REFUSED, Harm.THROTTLED, Harm.SLOW})
 _ASSET = re.compile(r"/(assets|static|_next|_nuxt)/|\.(m?js|css|map|woff2?|ttf|png|jpe?g|gif|svg|webp|avif|wasm)$")
 _MORE_UNMATCHED = 3.0
 """The log-likelihood ratio that shows more refusals without an endpoint. Every site gets some."""
 _LOST_ROUTE = 6.0
-"""The log-likelihood ratio of those refusals together with an endpoint's silence that shows a lost route."""
+"""The log-likelihood ratio that shows a lost route, from the refusals without an endpoint together with an endpoint's
+silence."""
 _MILD_SHARE = 0.15
 """Below this share of failures, most users are well, and one bad moment of a pod can explain them."""
 _ALL = ""
@@ -63,28 +66,28 @@ type Rules = Mapping[Harm, Rule]
 
 
 class Sign(NamedTuple):
-    """A difference between canary and stable. ``is_from_start``: it began with the first requests."""
+    """A difference between canary and stable. ``is_from_start`` is true if it began with the first requests."""
 
     text: str
     level: Level
     is_latency: bool = False
     is_from_start: bool = False
     is_unproved: bool = False
-    """If it is harm, all requests fail. But they may never go to the canary."""
+    """Whether nothing proves that the requests go to the canary at all. If they do, all of them fail."""
     seconds: float = math.inf
-    """Since it began. Infinite if it has no known beginning."""
+    """The time since the difference began. Infinite if it has no known beginning."""
     can_be_burst: bool = False
-    """It lasts by the number of its failures, which a few bad seconds of all pods can reach too."""
+    """Whether the sign lasts by the number of its failures, which a few bad seconds of all pods can reach too."""
     is_mild: bool = False
-    """It is about failures, and most requests succeed."""
+    """Whether the sign is about failures, and most requests succeed."""
     rule: str = ""
-    """The ``RuleName``. Only a sign of an outside program has none."""
+    """The ``RuleName`` of the rule that reports the sign. Only a sign of an outside program has none."""
     harmed_seconds: float = 0.0
-    """From the first request that it is known to have harmed until the last one."""
+    """The time from the first request that is known to be harmed until the last one."""
 
 
 def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:
-    """``burst_seconds``: how long a lost pod explains errors."""
+    """Returns the rule for each kind of harm. ``burst_seconds`` is how long a lost pod explains errors."""
     return {
         Harm.FAILED: Rule(2.0, limits.tolerance, max(_FAILED_SECONDS, burst_seconds), has_retries=True),
         # Some clients always leave early, and more of them leave a version that is a little slower.
@@ -148,7 +151,7 @@ def _find_unmatched(counters: RequestCounters) -> EndpointCounters:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Scope:
-    """All requests, or those of one endpoint."""
+    """The comparison of all requests, or of those to one endpoint."""
 
     canary: EndpointCounters = _NO_REQUESTS
     stable: EndpointCounters = _NO_REQUESTS
@@ -168,11 +171,11 @@ class _Scope:
         return _Scope(self.canary.add(_narrow(canary)), all_stable, watches)
 
     def find_watch(self, harm: Harm) -> Watch:
-        """An empty one if neither version has had this harm."""
+        """Returns the watch of this harm, or an empty one if neither version has had it."""
         return self.watches.get(harm, _NO_WATCH)
 
     def count_harmed(self, harm: Harm) -> float:
-        """In the present run."""
+        """Returns the canary's requests with this harm in the present run."""
         run = self.find_watch(harm).run
         return run.canary[1] if run else 0.0
 
@@ -218,7 +221,8 @@ class Harms:
     """The endpoints that harmed users before a restart, also if they have given good answers since."""
 
     def restart(self, unanswered: Iterable[str] = ()) -> Harms:
-        """Keeps how often stable has failed, so that the first failures of the canary meet a known rate."""
+        """Begins the comparison anew. It keeps how often stable has failed, so that the first failures of the canary
+        meet a known rate."""
         stable = self.total.stable
         before = self.total.find_watch(Harm.FAILED)
         total = _Scope(watches={Harm.FAILED: Watch(stable=(stable.requests, stable.failed), refuting=before.refuting)})
@@ -242,6 +246,7 @@ class Harms:
         denials = self.denials.add(canary, stable, context)
         seen = self.total.canary.requests + canary.requests, self.total.stable.requests + stable.requests
         context = context._replace(ratio=min(context.ratio, seen[0] / max(1.0, seen[1])))
+
         new, old = ({one.name: one for one in version.endpoints} for version in (canary, stable))
         known = dict(self.endpoints)
         unmatched = (_find_unmatched(canary), _find_unmatched(stable))
@@ -251,6 +256,7 @@ class Harms:
             for name in lost - new.keys():
                 new[name] = unmatched[0]
                 old[name] = old.get(name, _NO_REQUESTS).add(unmatched[1])
+
         most_slow = math.floor(count_slow_answers(canary, 0.0, at_most=True)[1]) if canary.duration else math.inf
         # All endpoints share one probability of a false alarm.
         shared = context._replace(needed=context.needed + math.log(len(known) or 1), most_slow=most_slow)
@@ -266,6 +272,7 @@ class Harms:
                     # The strike has no evidence against this endpoint, so it needs all of its own.
                     own = own._replace(is_after_strike=False)
                 known[name] = known.get(name, _Scope()).add(served, baseline, rules, own)
+
         untested = self.untested.difference(name for name in new if name not in known or known[name].has_worked)
         total = self.total.add(canary, stable, rules, context)
         return Harms(
@@ -299,7 +306,8 @@ class Harms:
         describe: Callable[[Counts, str], str] = describe_counts,
         kinds: Container[Harm] = frozenset(Harm),
     ) -> Iterator[Sign]:
-        """``application`` is the source that knows the endpoints. ``kinds`` selects the harms."""
+        """Yields a sign for each present harm, in total and by endpoint. ``application`` is the source that knows the
+        endpoints. ``kinds`` selects the harms."""
         for name, scope in ((_ALL, self.total), *self.endpoints.items()):
             for harm, watch in scope.watches.items():
                 if harm not in kinds or watch.run is None or watch.level is None or not watch.is_current(now):
@@ -311,6 +319,7 @@ class Harms:
                     continue
                 if not name and (watch.level < Level.CLEAR or application.excuses(harm, run, limits)):
                     continue
+
                 counts = _round(run.canary, run.stable)
                 text = describe(counts, f"to {name} {harm.words}" if name else harm.words)
                 has_hung = harm is Harm.SLOW and scope.count_harmed(Harm.ABANDONED) > _MOST * run.canary[1]
@@ -320,6 +329,7 @@ class Harms:
                 yield sign._replace(
                     is_mild=harm is Harm.FAILED and is_mild(counts), rule=_RULE_NAMES[harm], harmed_seconds=run.seconds
                 )
+
         # A gateway cannot tell which denials were declared. The comparison of each endpoint still finds the others.
         if Harm.REFUSED in kinds and not limits.intended_changes:
             yield from self._find_denials(now, application)
@@ -344,7 +354,7 @@ class Harms:
             )
 
     def end_run(self, endpoint: str, harm: Harm) -> Harms:
-        """Later harm begins a new run. An empty ``endpoint`` means all requests."""
+        """Ends the run of one harm, so that later harm begins a new one. An empty ``endpoint`` means all requests."""
         scope = self.endpoints[endpoint] if endpoint else self.total
         if (watch := scope.watches.get(harm)) is None:
             return self
@@ -371,7 +381,8 @@ class Harms:
         return ""
 
     def find_untested(self, limits: DetectionLimits) -> list[Sign]:
-        """A rare endpoint can get no request for a whole step, which must not count as its recovery."""
+        """Returns a suspicion for each endpoint that has harmed users, and has given no good answer since. A rare
+        endpoint can get no request for a whole step, which must not count as its recovery."""
         names = (one for one in sorted(self.untested) if not (limits.intends(one) or _ASSET.search(one)))
         texts = (f"{name} has harmed users, and has given no good answer since" for name in names)
         return [Sign(text, Level.SUSPECTED, rule=RuleName.UNTESTED_ENDPOINT) for text in texts]
@@ -409,7 +420,8 @@ class Harms:
         return ""
 
     def describe_failures(self, *, with_hung: bool) -> str:
-        """``with_hung``: most of the failures are requests whose clients gave up."""
+        """Returns a note on the most frequent status of the failures. ``with_hung`` is true if most of them are
+        requests whose clients gave up."""
         return self.total.describe_status(Harm.ABANDONED if with_hung else Harm.FAILED)
 
 

@@ -13,34 +13,43 @@ from daemon.detection.policy.requests.persistence import Tally, log_ratio, total
 
 _NONE: Tally = (0.0, 0.0)
 ATTEMPT_SECONDS = 3.5
+"""One request and its retries come within this time."""
 _ATTEMPT_REQUESTS = 4
-"""So many failures within this time can be one request and its retries."""
+"""So many failures within ``ATTEMPT_SECONDS`` can be one request and its retries."""
 _MIN_HARMED = 3
 _MIN_SECONDS = 1.0
-"""For clear evidence. A shared outage can reach the canary this much earlier than stable."""
+"""Harm must last so long to be clear evidence. A shared outage can reach the canary this much earlier than stable."""
 _MIN_EXCESS = 0.03
-"""Smaller differences are left to the sequential test."""
+"""A run ends if the canary's share of harm exceeds stable's by less than this. Smaller differences are left to the
+sequential test."""
 _SEVERE_SHARE = 0.1
+"""Harm is mild if its share of the requests exceeds stable's by less than this."""
 _SEVERE_REQUESTS = 10
-"""Harm to a smaller share of the requests, or to fewer, is mild."""
+"""Harm to fewer requests is mild."""
 _REFUTING_GAPS = 5
+"""A run ends when this many of its harmed requests are overdue."""
 _MIN_REFUTING = 25
-"""A run ends when this many of its harmed requests are overdue, and after no fewer good answers than this."""
+"""The fewest good answers in a row that end a run."""
 _MIN_STABLE_ANSWERS = 3
+"""Clear harm needs so many good answers of stable during the run. Only these show that stable has no outage."""
 _EARLIER_PER_ANSWER = 4
-"""Only good answers during the run show that stable has no outage. Each of them lets some earlier requests count."""
+"""Each good answer of stable during the run lets so many of its earlier requests count."""
 _RECOVERY_SECONDS = 20.0
+"""For this time, the canary may have ``_TIMES_PEAK`` times the harm that stable had shortly before."""
 _TIMES_PEAK = 3.0
-"""For this time, the canary may have a multiple of the harm that stable had shortly before."""
+"""For ``_RECOVERY_SECONDS``, the canary may have this multiple of the harm that stable had shortly before."""
 _SUSPECTED = 5.5
+"""The log-likelihood ratio from which harm is suspected."""
 _CLEAR = 7.0
+"""The log-likelihood ratio from which harm is clear."""
 _CLEAR_AGAIN = 4.5
-"""Log-likelihood ratios. The last one applies to the first requests after a strike."""
+"""The log-likelihood ratio from which harm to the first requests after a strike is clear."""
 _FIRST_SECONDS = 5.0
 _FIRST_REQUESTS = 30
 _SHARE_BY_CHANCE = 1.5
 _FEW_REQUESTS = 100
-"""With fewer on stable, half of ``Rule.times`` applies. The likelihood ratio already allows for an uncertain rate."""
+"""With fewer requests on stable, half of ``Rule.times`` applies. The likelihood ratio already allows for an uncertain
+rate."""
 _USUAL_RATE = 0.02
 _UNLIKELY = 0.1
 _EXACT = 1e6
@@ -49,8 +58,10 @@ _HOLD_SECONDS_PER_ATTEMPT = 60.0
 
 
 class Level(enum.IntEnum):
+    """How strong the evidence of a sign is."""
+
     DIFFERENT = enum.auto()
-    """A healthy version can show this for ever."""
+    """The versions differ, as a healthy one can for ever."""
     SUSPECTED = enum.auto()
     CLEAR = enum.auto()
     """Users are harmed now. It can be passing trouble."""
@@ -67,9 +78,12 @@ class Routing(enum.Enum):
 
 
 class Rule(NamedTuple):
-    """The canary may harm ``times`` stable's fraction of the requests plus ``tolerance``, and always the fraction
-    ``least``. Harm is lasting after ``seconds``. ``share``: the canary serves only this part of the requests.
-    Mild harm is lasting only after ``mild_seconds`` too."""
+    """How much of one kind of harm a canary may cause.
+
+    It may harm ``times`` stable's fraction of the requests plus ``tolerance``, and always the fraction ``least``. Harm
+    is lasting after ``seconds``, and mild harm only after ``mild_seconds`` too. The canary serves only the part
+    ``share`` of the requests.
+    """
 
     times: float
     tolerance: float
@@ -86,7 +100,8 @@ def rate(tally: Tally) -> float:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Run:
-    """``answers`` are the good ones of the canary since ``harmed_at``. ``bursts`` counts periods with harm."""
+    """The requests of both versions since a harmed one on the canary. ``answers`` are the good ones of the canary since
+    ``harmed_at``. ``bursts`` counts periods with harm."""
 
     began_at: float
     earlier_requests: float
@@ -133,8 +148,11 @@ class Run:
 
 
 class Context(NamedTuple):
-    """``ratio``: the canary's requests for each one of stable. ``cluster``: how many failures come together on stable.
-    ``needed``: the log-likelihood ratio of lasting harm."""
+    """What weighing one interval needs besides its requests.
+
+    ``ratio`` is the canary's requests for each one of stable. ``cluster`` is how many failures come together on stable.
+    ``needed`` is the log-likelihood ratio of lasting harm.
+    """
 
     now: float
     ratio: float
@@ -142,7 +160,8 @@ class Context(NamedTuple):
     needed: float
     is_after_strike: bool = False
     most_slow: float = math.inf
-    """An endpoint has only a mean duration, which one long request raises. This limit is from the histogram."""
+    """The most slow answers that an endpoint can have, by the histogram. An endpoint has only a mean duration, which
+    one long request raises."""
     sample_size: float = math.inf
     """Stable's numbers are no more certain than those of so many requests."""
     routing: Routing = Routing.UNKNOWN
@@ -150,7 +169,7 @@ class Context(NamedTuple):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Watch:
-    """``canary`` and ``stable`` are all requests up to ``at``."""
+    """Follows one kind of harm, and its present run. ``canary`` and ``stable`` are all requests up to ``at``."""
 
     canary: Tally = _NONE
     stable: Tally = _NONE
@@ -183,7 +202,7 @@ class Watch:
         return self.run is not None and now - self.run.harmed_at <= _HOLD_SECONDS_PER_ATTEMPT * self.run.bursts
 
     def is_clear_overall(self, rule: Rule) -> bool:
-        """By all requests, and not only those of the run."""
+        """Whether the harm is clear by all requests, and not only those of the run."""
         allowed = min(1.0, rule.times * rate(self.stable) + rule.tolerance)
         strength = log_ratio(self.canary, (self.stable[0], self.stable[0] * allowed))
         return self.canary[1] >= _MIN_HARMED and strength >= _CLEAR
@@ -197,6 +216,7 @@ class Watch:
             harmed = min(harmed, _SHARE_BY_CHANCE * good_on_stable * context.ratio - good)
         if harmed <= 0:
             return None
+
         attempts = max(run.bursts, math.ceil(harmed / _ATTEMPT_REQUESTS)) if rule.has_retries else harmed
         seen = (good + harmed, harmed)
         without_retries = ((good + harmed) * attempts / harmed, attempts)
@@ -220,6 +240,7 @@ class Watch:
                 return Level.LASTING
             if is_clear:
                 return Level.CLEAR
+
         # The release can end before the next request to an endpoint that has never worked.
         has_never_worked = self.canary[0] == self.canary[1] and rate(self.stable) ** self.canary[1] < _UNLIKELY
         is_unusual = _compare_exactly(without_retries, max(_USUAL_RATE, allowed)) >= _SUSPECTED

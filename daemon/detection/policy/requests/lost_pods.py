@@ -12,8 +12,11 @@ _MAX_ANSWERED = 0.75
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class LostPods:
-    """``silent`` pods are ready, and no longer answer reads. Meanwhile, the canary has recently given ``answers``, and
-    its weight means ``expected`` ones."""
+    """Follows the canary pods that go away, join or fall silent.
+
+    ``silent`` pods are ready, and no longer answer reads. Meanwhile, the canary has recently given ``answers``, and its
+    weight means ``expected`` ones.
+    """
 
     ready: int = 0
     seconds_since_loss: float = math.inf
@@ -24,13 +27,15 @@ class LostPods:
     seconds_since_gain: float = math.inf
 
     def add(self, split: TrafficSplit, read: int, answers: tuple[float, float], seconds: float) -> LostPods:
-        """``read``: the number of canary pods in this interval. ``answers``: of canary and stable."""
+        """Adds one interval. ``read`` is the number of canary pods in it, and ``answers`` are those of canary and
+        stable."""
         since_loss = 0.0 if split.canary_pods < self.ready else self.seconds_since_loss + seconds
         since_gain = 0.0 if 0 < self.ready < split.canary_pods else self.seconds_since_gain + seconds
         most_read = min(max(self.most_read, read), split.canary_pods)
         silent = max(0, most_read - read) if read else self.silent
         if not (silent and since_loss and split.weight < 100):
             return LostPods(split.canary_pods, since_loss, most_read, seconds_since_gain=since_gain)
+
         kept = math.exp(-seconds / _RECENT_SECONDS)
         expected = self.expected * kept + answers[1] * split.weight / (100 - split.weight)
         answered = self.answers * kept + answers[0]

@@ -15,7 +15,8 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 
 _ENOUGH_REQUESTS = 3
 _CLEAR_SECONDS = 10.0
-"""A pod that is ready before it listens loses requests for no longer."""
+"""Losses of about the canary's share are proof after this time. A pod that is ready before it listens loses requests
+for no longer."""
 _CLEAR_REQUESTS = 10
 _SHARE_BY_CHANCE = 1.5
 
@@ -26,18 +27,19 @@ def _count_lost(counters: RequestCounters) -> float:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class NoAnswer:
-    """``lost`` of about ``sent`` requests have got no answer, the first one ``seconds`` ago."""
+    """The losses of a canary before its first answer: ``lost`` of about ``sent`` requests have got none, the first one
+    ``seconds`` ago."""
 
     has_answered: bool = False
     sent: float = 0.0
     lost: float = 0.0
     seconds: float = 0.0
     source: Source | None = None
-    """The source that counts them."""
+    """The source that counts the lost requests."""
     knows_pods: bool = False
-    """The pods of stable count their answers, so those of the canary would."""
+    """Whether the pods of stable count their answers, so that those of the canary would."""
     is_undivided: bool = False
-    """The source counts both versions together, so no comparison of the versions sees these losses."""
+    """Whether the source counts both versions together, so that no comparison of the versions sees these losses."""
 
     def add(self, reading: Reading, share: float) -> NoAnswer:
         if reading.canary is not None:
@@ -50,6 +52,7 @@ class NoAnswer:
             lost = _count_lost(reading.stable)
         else:
             return self
+
         knows_pods = self.knows_pods or (reading.source is Source.PODS and reading.stable.requests > 0)
         source = self.source or (reading.source if lost else None)
         if source not in {None, reading.source}:
@@ -67,7 +70,8 @@ class NoAnswer:
 
     @property
     def _is_proof(self) -> bool:
-        """If the gateway loses far more than the canary's share, stable loses requests too."""
+        """Whether the losses prove that the canary fails. If the gateway loses far more than the canary's share, stable
+        loses requests too, and the proof takes longer."""
         is_own_share = self.is_undivided and _CLEAR_REQUESTS <= self.lost <= _SHARE_BY_CHANCE * self.sent
         return self.seconds >= (_CLEAR_SECONDS if is_own_share else OUTAGE_SECONDS) and self.lost >= _ENOUGH_REQUESTS
 

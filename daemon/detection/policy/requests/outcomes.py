@@ -12,21 +12,25 @@ from daemon.detection.policy.requests.persistence import Allowance, Difference, 
 from daemon.detection.policy.requests.sequential import NO_REQUESTS, Counts, SequentialTest
 
 MAX_PART = 0.28
+"""The highest growth of the logarithm of the evidence in one interval, as a part of the growth that leads to a
+finding."""
 _MAX_PART_PER_SECOND = 0.68
-"""The highest growth of the logarithm of the evidence in one interval and per second, as a part of the growth that
-leads to a finding. Failures in one second are often dependent, so a burst of one second does not decide."""
+"""The highest growth of the logarithm of the evidence per second, as a part of the growth that leads to a finding.
+Failures in one second are often dependent, so a burst of one second does not decide."""
 _FEW = 4
 """So many bad requests among many good ones are no burst, and can count more."""
 _FIRST_EVIDENCE = 0.05
+"""From this multiple of the threshold on, the evidence is examined for a difference."""
 _MAX_EVIDENCE = 1000.0
-"""As multiples of the threshold. The upper limit lets the evidence of a burst fade."""
+"""The upper limit of the evidence, as a multiple of the threshold. It lets the evidence of a burst fade."""
 _WINDOWS_PENALTY = 1.5
 """Added to the log-likelihood ratio that confirms a difference, because several windows are tried."""
 _SUSPECTED_SECONDS = 15.0
 """How long a suspicion lasts after its last evidence."""
 _REVIEW_PART = 0.05
-_MAX_REVIEW_SECONDS = 3.0
 """A difference is examined again after this part of its duration."""
+_MAX_REVIEW_SECONDS = 3.0
+"""The longest time until a difference is examined again."""
 _BLOCK_SECONDS = 3.0
 _CLUSTER_MEMORY = 0.98
 _BURST_REQUESTS = 20
@@ -61,6 +65,7 @@ class _Clusters:
                 blocks=self.blocks,
                 has_bursts=self.has_bursts,
             )
+
         tallies = (*self.previous, *block.values())
         size = persistence.cluster_size(tallies)
         sizes = self.sizes
@@ -97,8 +102,11 @@ class Peak:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class OutcomeTest:
-    """``rise`` is the logarithm of the growth of the evidence since it began to rise, and ``steps`` are the requests
-    since then. ``difference`` is set while the canary is suspected."""
+    """The test of one bad outcome on canary and stable.
+
+    ``rise`` is the logarithm of the growth of the evidence since it began to rise, and ``steps`` are the requests since
+    then. ``difference`` is set while the canary is suspected.
+    """
 
     evidence: SequentialTest = dataclasses.field(default_factory=sequential.for_a_fault)
     rise: float = 0.0
@@ -108,8 +116,9 @@ class OutcomeTest:
     peak: Peak = dataclasses.field(default_factory=Peak)
     difference: Difference | None = None
     suspected_at: float = 0.0
+    """When a difference was last found, on the scale of ``evidence.seconds``."""
     review_at: float = 0.0
-    """Both in the seconds of ``evidence``."""
+    """When the next review is due, on the scale of ``evidence.seconds``."""
 
     def add(
         self, canary: Tallies, stable: Tallies, seconds: float, allowance: Allowance, threshold: float
@@ -120,10 +129,12 @@ class OutcomeTest:
         counts = Counts(round(served[0]), round(served[1]), round(baseline[0]), round(baseline[1]))
         evidence, rise = self._update(counts, seconds, allowance.tolerance, threshold)
         peak = self.peak.add(baseline, seconds)
+
         steps = self.steps if rise > 0 else ()
         if rise > 0 and counts.stable:
             rate = baseline[1] / baseline[0] + allowance.warm_up
             steps = persistence.append(steps, Step(seconds, canary, stable=stable, rate=rate, peak=peak.rate))
+
         is_suspected = evidence.seconds - self.suspected_at < _SUSPECTED_SECONDS
         added = OutcomeTest(
             evidence,
@@ -136,6 +147,7 @@ class OutcomeTest:
             suspected_at=self.suspected_at,
             review_at=self.review_at,
         )
+
         is_due = evidence.value >= threshold * _FIRST_EVIDENCE and evidence.seconds >= self.review_at
         return _review(added, allowance, threshold) if is_due else added
 

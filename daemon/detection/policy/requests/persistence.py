@@ -21,20 +21,23 @@ from daemon.detection.policy.requests.sequential import Counts
 Tally = tuple[float, float]
 """Requests, and the bad ones among them."""
 type Tallies = Mapping[str, Tally]
-"""By pod."""
+"""A tally for each pod, by its name."""
 
 MAX_CLUSTER = 8.0
-"""Requests. Larger clusters are treated as bursts."""
+"""The most requests in one cluster. Larger clusters are treated as bursts."""
 MIN_CLUSTER = 1.8
-"""Smaller estimates are usual for a few independent requests."""
+"""The smallest estimated size that shows clusters. Smaller estimates are usual for a few independent requests."""
 
 _MAX_STEPS = 60
 _SHORTEST_WINDOW = 6
 _SUSPECTED = 4.0
+"""The log-likelihood ratio from which a difference is suspected."""
 _REMAINS = 2.5
+"""The log-likelihood ratio that a difference must keep without its worst bursts."""
 _REMAINS_ALONE = 5.0
+"""The log-likelihood ratio that a difference must keep without its worst bursts, if no second pod can confirm it."""
 _IS_BURST = 6.0
-"""Logarithms of likelihood ratios. ``_REMAINS_ALONE`` applies if no second pod can confirm a difference."""
+"""The log-likelihood ratio from which further seconds stand out from the rest as a burst."""
 _COMPARABLE = 0.25
 """A part of a window confirms a difference if it has this fraction of it."""
 _MAX_BURSTS = 3
@@ -42,15 +45,18 @@ _SECONDS_PER_BURST = 100.0
 _RECOVERY_SECONDS = 15.0
 """How long the canary can need longer than stable to recover from a shared outage."""
 _OUTAGE_RATE = 0.04
+"""Stable had an outage if this fraction of its requests was bad."""
 _OUTAGE_PART = 1 / 3
-"""Stable had an outage if this fraction of its requests was bad, or this part of the canary's fraction."""
+"""Stable also had an outage if its bad fraction reached this part of the canary's."""
 _RETRIED_REQUESTS = 4
+"""The number of requests that one request makes with its usual retries."""
 _RETRY_SECONDS = 6.0
-"""One request with its usual retries, and the time in which they come."""
+"""The time in which a request and its usual retries come."""
 _MIN_BLOCKS = 3
 _DEVIATIONS = 4.0
 _MAX_USUAL_RATE = 0.02
-"""If more of stable's earlier requests were bad, an outage can be the cause."""
+"""The highest earlier bad fraction of stable that counts as usual. If more of its requests were bad, an outage can be
+the cause."""
 
 
 class Step(NamedTuple):
@@ -69,22 +75,22 @@ class Allowance:
     """What a healthy canary can show."""
 
     tolerance: float
-    """The fraction of its requests that can be bad in addition to stable's."""
+    """The fraction of the canary's requests that can be bad in addition to stable's."""
     burst_seconds: float = 5.0
     is_burst_shared: bool = False
     """Whether a burst can affect all canary pods together."""
     relative: float = 0.0
-    """The same as ``tolerance``, as a part of stable's bad fraction."""
+    """How much the canary's bad fraction can exceed stable's, as a part of stable's."""
     warm_up: float = 0.0
     """The part of ``tolerance`` that only this interval has, because pods are new."""
     cold_pods: Collection[str] = ()
-    """Their requests confirm nothing."""
+    """The pods whose requests confirm nothing."""
     has_retries: bool = True
-    """Whether its bad requests can be the retries of a few, although stable shows no clusters."""
+    """Whether the canary's bad requests can be the retries of a few, although stable shows no clusters."""
 
 
 class Difference(NamedTuple):
-    """The canary is worse in these requests."""
+    """The requests of ``seconds`` in which the canary is worse than stable."""
 
     counts: Counts
     is_confirmed: bool
@@ -111,7 +117,8 @@ def merge(parts: Iterable[Tallies]) -> dict[str, Tally]:
 
 
 def append(steps: tuple[Step, ...], new: Step) -> tuple[Step, ...]:
-    """Keeps the number of steps bounded: the older a step is, the longer it can be."""
+    """Appends a step, and joins two earlier ones to keep their number bounded. The older a step is, the longer it can
+    be."""
     if len(steps) < _MAX_STEPS:
         return (*steps, new)
     age = 0.0
@@ -158,7 +165,7 @@ def cluster_size(tallies: Collection[Tally]) -> float | None:
 
 
 def whole_cluster(size: float) -> float:
-    """Clusters that reach into the next block look smaller than they are."""
+    """Corrects an estimated cluster size. Clusters that reach into the next block look smaller than they are."""
     return 1 + 1.5 * max(0.0, size - 1)
 
 
@@ -246,7 +253,8 @@ class _Window:
         return self._is_comparable(total(last.canary.values()), last.rate)
 
     def remains_without_bursts(self) -> bool:
-        """Leaves out the worst seconds of one pod, and then further ones that stand out from the rest."""
+        """Whether the difference remains without the worst seconds of one pod, and without further ones that stand out
+        from the rest."""
         seconds = self._allowance.burst_seconds
         is_shared = self._allowance.is_burst_shared
         if self._sum.peak >= min(_OUTAGE_RATE, _OUTAGE_PART * self._canary[1] / self._canary[0]):
@@ -255,9 +263,11 @@ class _Window:
         steps = list(self._steps)
         if is_shared:
             steps = [step._replace(canary={"": total(step.canary.values())}) for step in steps]
+
         is_alone = is_shared or len(self._sum.canary) == 1
         needed = _REMAINS_ALONE if is_alone else _REMAINS
         fewest = _RETRIED_REQUESTS + 1 if is_alone and self._allowance.has_retries else 0
+
         before = self._canary
         for number in range(_MAX_BURSTS + min(_MAX_BURSTS, int(self._sum.seconds / _SECONDS_PER_BURST))):
             steps = _remove_worst_burst(steps, seconds)
@@ -290,7 +300,8 @@ class _Window:
 
 
 def _remove_worst_burst(steps: Sequence[Step], seconds: float) -> list[Step]:
-    """A burst of ``seconds`` can begin at the end of one step, and end at the beginning of another."""
+    """Returns the steps without the worst ``seconds`` of one pod. A burst can begin at the end of one step, and end at
+    the beginning of another."""
     worst = (0.0, "", 0, 0)
     for pod in {*step.canary for step in steps}:
         first = 0

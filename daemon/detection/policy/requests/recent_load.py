@@ -26,7 +26,7 @@ class Load:
     duration: float = 0.0
     requests: float = 0.0
     refused: float = 0.0
-    """With 401 or 404."""
+    """The requests that were refused with 401 or 404."""
     histogram: RequestCounters = NO_COUNTERS
     failed: float = 0.0
 
@@ -68,7 +68,8 @@ def refuses_most(canary: Load, stable: Load) -> bool:
 
 
 def has_same_mean(canary: Load, stable: Load) -> bool:
-    """If most requests end just below a limit of the histogram, a tiny delay makes all of them slow."""
+    """Whether both versions have about the same mean duration. If most requests end just below a limit of the
+    histogram, a tiny delay makes all of them slow."""
     means = [one.duration / one.timed for one in (canary, stable) if one.duration and one.timed]
     return len(means) == 2 and math.isclose(*means, rel_tol=_SAME_MEAN)
 

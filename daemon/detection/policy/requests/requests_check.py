@@ -11,14 +11,15 @@ from daemon.model.gate import CheckResult, CheckState
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, add_up
 
 _TIMES_MEAN = 2.0
+"""A check does not pass if requests take so many times as long on average, and also ``_MIN_MEAN_SECONDS`` longer."""
 _MIN_MEAN_SECONDS = 0.005
-"""A check does not pass if requests take so many times as long on average, and so much longer."""
+"""A mean duration that is longer by no more than this never keeps a check from passing."""
 _MIN_TIMED = 0.25
 """The part of the requests that must be in the histogram. Envoy adds them only every 5 seconds."""
 _MIN_EXPECTED = 50
 """With fewer requests, not even a healthy canary can show that it completes its share."""
 _MAX_GROWTH_OF_NO_DIFFERENCE = 7.0
-"""Per second, so that a check does not pass after one interval."""
+"""The highest growth of the logarithm of the evidence per second, so that a check does not pass after one interval."""
 _MAX_NO_DIFFERENCE = 1e18
 
 

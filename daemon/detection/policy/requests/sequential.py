@@ -30,7 +30,8 @@ import math
 EXCESSES = (0.0025, 0.01, 0.04, 0.3)
 """Alternatives: by how much more than the tolerance the canary's failure probability exceeds that of stable."""
 _LATER_STAKES = (0.15, 0.2, 0.45, 0.2)
-"""How they share the evidence for faults that begin later. Equal parts would delay a fault of a few percent."""
+"""How the alternatives share the evidence for faults that begin later. Equal parts would delay a fault of a few
+percent."""
 NOT_WORSE = (None,)
 """The alternative of the reverse test: the canary fails as often as stable."""
 
@@ -84,7 +85,8 @@ class SequentialTest:
 
     @property
     def value(self) -> float:
-        """The probability that the null hypothesis ever leads to this value, or more, is at most ``1/value``."""
+        """The evidence so far. The probability that the null hypothesis ever leads to this value, or more, is at most
+        ``1/value``."""
         return self.reserve + sum(self.bets)
 
     @property
@@ -110,6 +112,7 @@ def update(
     can decide, the more a short burst of dependent failures counts. A smaller e-value is still valid."""
     if not counts.canary or not counts.stable:
         return dataclasses.replace(evidence, seconds=evidence.seconds + seconds)
+
     rate = evidence.stable_rate
     moved = evidence.reserve * seconds / (evidence.seconds + seconds + _START_SECONDS)
     stakes = _LATER_STAKES if evidence.excesses == EXCESSES else [1 / len(evidence.bets)] * len(evidence.bets)
@@ -117,6 +120,7 @@ def update(
         bet * math.exp(max(min(_log_e_value(counts, rate, excess, tolerance), max_growth), _MIN_LOG)) + moved * stake
         for bet, excess, stake in zip(evidence.bets, evidence.excesses, stakes, strict=True)
     )
+
     kept = math.exp(-seconds / _RATE_MEMORY_SECONDS)
     return SequentialTest(
         evidence.excesses,

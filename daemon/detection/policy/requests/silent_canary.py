@@ -12,7 +12,8 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 
 
 def apply(verdict: CanaryVerdict, requests: Comparison, *, is_resumed: bool) -> CanaryVerdict:
-    """``is_resumed``: a person has ended a hold of this release."""
+    """Keeps the verdict at a strike while the canary stays silent. ``is_resumed`` is true if a person has ended a hold
+    of this release."""
     if not verdict.strikes:
         return verdict
     memory = verdict.memory

@@ -15,7 +15,7 @@ from daemon.util.parsing.formats import describe_duration
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class SlowEndpoints:
-    """Follows an endpoint only while it is slow, so that fast ones cost no time."""
+    """The slowness of each endpoint. It follows an endpoint only while that is slow, so that fast ones cost no time."""
 
     by_name: Mapping[str, Slowness] = frozendict()
 
@@ -35,7 +35,8 @@ class SlowEndpoints:
             yield Sign(text, Level.DIFFERENT, is_latency=True, rule=RuleName.SLOWER)
 
     def find_lasting(self, limits: DetectionLimits) -> Iterator[Sign]:
-        """For the end of the hold. The endpoint itself must have been slow for longer than a warm-up."""
+        """Yields a lasting sign for each endpoint that is still far slower at the end of the hold. The endpoint itself
+        must have been slow for longer than a warm-up."""
         for text, slowness in self._list(limits):
             if slowness.has_stayed_far_slower(limits.latency_warm_up):
                 waited = describe_duration(limits.longest_hold)
@@ -44,7 +45,7 @@ class SlowEndpoints:
                 yield Sign(evidence, Level.LASTING, is_latency=True, rule=RuleName.FAR_SLOWER)
 
     def by_subject(self, limits: DetectionLimits) -> dict[str, Slowness]:
-        """Those without an intended change."""
+        """Returns the slow endpoints without an intended change, by the words that name their requests."""
         return {f"requests to {name}": one for name, one in self.by_name.items() if not limits.intends(name)}
 
     def _list(self, limits: DetectionLimits) -> Iterator[tuple[str, Slowness]]:

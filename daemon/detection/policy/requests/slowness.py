@@ -25,12 +25,14 @@ _CLEAR = _Slowdown(2.0, 0.05)
 _NEARLY_EXTREME = _Slowdown(5.0, FAR_SLOWER_SECONDS)
 _EXTREME = _Slowdown(10.0, 1.0)
 _STILL_CLEAR = _Slowdown(1.7, 0.035)
-"""A suspicion ends only below this. Each new hold can cost the release a whole step."""
+"""A suspicion ends only below this slowdown, because each new hold can cost the release a whole step."""
 _TIMES_IF_OVERLOADED = 20.0
-"""A queue alone explains as much on a pod that is busy 95% of the time."""
+"""An overloaded canary is extremely slow only from this factor on. A queue alone explains as much on a pod that is busy
+95% of the time."""
 _BLOCK_SECONDS = 2.0
+"""The shortest duration of a block."""
 _BLOCK_REQUESTS = 3
-"""The least of a block. Each version has so many requests in it."""
+"""The fewest requests that each version has in a block."""
 _STALE_SECONDS = 120.0
 """After this time without a block, nothing is known of the durations."""
 _FEW_BLOCKS = 3
@@ -43,8 +45,9 @@ _MARGIN = 1.05
 _IMPROVING = 0.85
 """The canary improves if the last third of a spell takes less than this part of the time of its first third."""
 _START_PART = 0.6
+"""How long a spell can last from the first requests on, as a part of ``latency_warm_up``."""
 _LATER_PART = 0.4
-"""How long a spell can last, as parts of ``latency_warm_up``: from the first requests on, and if it begins later."""
+"""How long a spell that begins later can last, as a part of ``latency_warm_up``."""
 _RECENT_BLOCKS = 10
 _FAST_SHARE = 0.25
 _SHORTEST_MEAN = 1e-6
@@ -52,14 +55,16 @@ _VERSIONS = "on the canary", "on stable"
 
 
 def count_timed(counters: RequestCounters) -> float:
-    """Envoy adds requests to its histograms every five seconds, so this number can differ from ``requests``."""
+    """Returns the number of requests with a known duration. Envoy adds requests to its histograms every five seconds,
+    so this can differ from ``requests``."""
     if counters.buckets:
         return counters.buckets[-1][1]
     return counters.requests if counters.duration else 0.0
 
 
 def _mean(counters: RequestCounters, *, at_most: bool) -> float:
-    """Without the sum of the durations, the histogram gives an upper or a lower bound."""
+    """Returns the mean seconds per request. Without the sum of the durations, the histogram gives an upper or a lower
+    bound."""
     seconds = counters.duration
     lower = 0.0
     counted = 0.0
@@ -107,7 +112,8 @@ def _join(blocks: Sequence[_Block]) -> _Block:
 
 
 def _histograms_differ(block: _Block) -> bool:
-    """A few long requests raise a mean, but do not make this true."""
+    """Whether significantly more of the canary's requests exceed some limit of the histogram. A few long requests raise
+    a mean, but do not make this true."""
     new = count_timed(block.canary)
     old = count_timed(block.stable)
     on_stable = dict(block.stable.buckets)
@@ -126,7 +132,7 @@ class _Spell:
     means: tuple[_Means, ...]
     seconds: float = 0.0
     was_fast: bool = False
-    """Before the spell, the canary was about as fast as stable."""
+    """Whether the canary was about as fast as stable before the spell."""
 
     def add(self, new: _Means) -> _Spell | None:
         if not (new.shows(_NEARLY_EXTREME) or self.means[-1].shows(_NEARLY_EXTREME)):
@@ -166,10 +172,10 @@ class Slowness:
     spent: float = 0.0
     """The length of the spell that a time at 0% has interrupted. Only the first block can continue it."""
     was_fast: bool = False
-    """That of this spell."""
+    """Whether the canary was about as fast as stable before the interrupted spell."""
 
     def restart(self) -> Slowness:
-        """A canary gets its time to warm up only once."""
+        """Begins anew, but keeps the length of the spell, because a canary gets its time to warm up only once."""
         if self.spell is None:
             return Slowness(spent=self.spent, was_fast=self.was_fast)
         return Slowness(spent=self.spell.seconds, was_fast=self.spell.was_fast)
@@ -199,6 +205,7 @@ class Slowness:
             or in_a_row >= _MANY_BLOCKS
             or (in_a_row > 1 and _histograms_differ(_join(latest)))
         )
+
         spell = self.spell.add(means) if self.spell else None
         if spell is None and means.shows(_NEARLY_EXTREME):
             # The last block can already have requests of the spell.
@@ -206,6 +213,7 @@ class Slowness:
                 len(self.recent) >= _FEW_BLOCKS and not _average(self.recent[:-1]).shows(_CLEAR)
             )
             spell = _Spell(len(self.latest) <= 1, (means,), self.spent, was_fast)
+
         recent = (*self.recent, means)[-_RECENT_BLOCKS:]
         return Slowness(
             unfinished=_Block(),
@@ -258,10 +266,11 @@ class Slowness:
         return fast < _FAST_SHARE * (canary.requests - canary.abandoned)
 
     def describe(self) -> str:
-        """The suspicion. Empty if there is none."""
+        """Returns the suspicion in words, or an empty text if there is none."""
         return "" if self.suspected is None else self.suspected.describe("requests")
 
     def describe_spell(self, subject: str, versions: tuple[str, str] = _VERSIONS) -> str:
-        """Empty unless the canary has been far slower in several blocks, and still is."""
+        """Returns the durations of the spell in words. Empty unless the canary has been far slower in several blocks,
+        and still is."""
         slow = [one for one in self.spell.means if one.shows(_NEARLY_EXTREME)] if self.spell else []
         return _average(slow).describe(subject, versions) if len(slow) >= _FEW_BLOCKS else ""

@@ -18,11 +18,11 @@ from daemon.model.measurements import MAX_ENDPOINTS, Harm, RequestCounters, coun
 
 NO_ANSWER = frozenset({"502", "503", "504"})
 _NEEDED = {Level.LASTING: (7, 8.0), Level.CLEAR: (4, 5.0), Level.SUSPECTED: (2, 2.0)}
-"""The attempts, and the log-likelihood ratio of each part."""
+"""What each level needs: the fewest attempts, and the log-likelihood ratio of each part of the evidence."""
 _TIMES = 3.0
 """By this factor, the lost requests must exceed those of stable, and can differ from the missing answers."""
 _RARE = 0.1
-"""The harm of a larger part of the requests is clear in the total."""
+"""The rule applies only below this share of lost requests. The harm of a larger part is clear in the total."""
 
 
 def count_closed(counters: RequestCounters) -> float:
@@ -59,7 +59,7 @@ class _Gap(NamedTuple):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Unanswered:
-    """``gaps`` are by endpoint."""
+    """Follows the lost requests at the gateways, and the ``gaps`` in the canary's answers by endpoint."""
 
     sums: _Sums = dataclasses.field(default_factory=_Sums)
     attempt_at: float = -math.inf
@@ -93,7 +93,8 @@ class Unanswered:
         return Unanswered(sums, self.attempt_at, gaps)
 
     def find(self, tolerance: float) -> Iterator[Sign]:
-        """``tolerance``: the part of its requests that any canary may lose."""
+        """Yields a sign for each endpoint that the canary leaves unanswered. ``tolerance`` is the part of its requests
+        that any canary may lose."""
         for name, gap in self.gaps.items():
             if level := self._weigh(gap, tolerance):
                 new = _since(self.sums.canary, gap.start.canary)

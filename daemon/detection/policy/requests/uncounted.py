@@ -12,10 +12,12 @@ from daemon.model.measurements import INCOMPLETE, GatewayInterval, RequestCounte
 _ROUTE_SECONDS = 10.0
 """How long a gateway can still apply the earlier weight."""
 _READ_SECONDS = 1.5
+"""Pods and gateways are not read at the same moment, but about so many seconds apart."""
 _FEW = 3
-"""Pods and gateways are not read at the same moment."""
+"""The counts of pods and gateways can always differ by so many answers, because they are not read at the same
+moment."""
 _ROUNDS_APART = 1.5
-"""The same for a large gateway, in its pauses. A round itself takes time, too."""
+"""The reads of pods and of a large gateway can be so many of its pauses apart. A round itself takes time, too."""
 _TIMES = 2.0
 """By this factor, the two differences can disagree, and the canary can take longer than stable."""
 
@@ -34,13 +36,14 @@ class Uncounted:
     seconds: float = 0.0
     has_direct_callers: bool = False
     is_confirmed: bool = False
-    """The weight has once agreed with the pods. From then on, their count is enough."""
+    """Whether the weight has once agreed with the pods. From then on, their count is enough."""
 
     def restart(self) -> Uncounted:
         return Uncounted(is_confirmed=self.is_confirmed)
 
     def add(self, served: float, sent: GatewayInterval, ratio: float, seconds: float) -> Uncounted:
-        """``served``: by the canary's pods. They can be read less often, so the sums begin with one of their reads."""
+        """Adds one interval, in which the canary's pods have ``served`` so many requests. They can be read less often,
+        so the sums begin with one of their reads."""
         by_pods = self.by_pods + served - sent.canary.requests
         if self.is_confirmed:
             return dataclasses.replace(self, by_pods=by_pods, by_weight=by_pods, ratio=ratio)
@@ -55,7 +58,10 @@ class Uncounted:
     def complete(
         self, served: float, sent: GatewayInterval, rate: float, usual_seconds: float
     ) -> tuple[Uncounted, GatewayInterval]:
-        """``rate`` and ``usual_seconds`` are those of stable. An application can count a stream when it begins."""
+        """Returns the new state, and ``sent`` with the answers that have certainly broken off.
+
+        ``rate`` and ``usual_seconds`` are those of stable. An application can count a stream when it begins.
+        """
         apart_seconds = max(_READ_SECONDS, _ROUNDS_APART * sent.round_seconds)
         under_way = _FEW + self.ratio * rate * (apart_seconds + _TIMES * usual_seconds)
         if self.has_direct_callers or self.by_pods > _TIMES * max(0.0, self.by_weight) + under_way:

@@ -16,11 +16,13 @@ from daemon.model.release_memory import Source, Symptom
 _SHARE_BY_CHANCE = 1.5
 _MOST = 0.5
 _MUCH = 0.25
-"""The recent requests of the pods include some from before the harm, so they show less of it."""
+"""The canary's pods count much of a harm if they show this part of it. Their recent requests include some from before
+the harm, so they show less of it."""
 
 
 def choose(sources: Sources, troubles: Iterable[Trouble], share: float) -> Trouble | None:
-    """The largest one. Sources that tell the versions apart lead."""
+    """Returns the largest trouble that the canary's own counters do not explain, or None. Sources that tell the
+    versions apart lead."""
     shared = [trouble for trouble in troubles if not _is_seen_on_canary(sources, trouble, share)]
     if not shared:
         return None
@@ -50,7 +52,8 @@ def _is_seen_on_canary(sources: Sources, trouble: Trouble, share: float) -> bool
 
 
 def _find_hint(sources: Sources, trouble: Trouble, share: float) -> Hint:
-    """The canary must get enough requests to cause the harm alone. Its pods or the time must then point at it."""
+    """Returns why a trouble fits the canary alone. The canary must get enough requests to cause the harm, and its pods
+    or the time must then point at it."""
     if not trouble.symptom.is_undivided or not share or trouble.share > _SHARE_BY_CHANCE * share:
         return Hint.NONE
     pods = sources.get(Source.PODS)

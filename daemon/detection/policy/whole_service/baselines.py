@@ -17,14 +17,18 @@ from daemon.model.measurements import add_up
 from daemon.model.release_memory import Source, StoredBaseline
 
 AMPLE_REQUESTS = 200
+"""Without a past from before the pods, a baseline waits for so many requests until the canary has traffic."""
 FEWEST_REQUESTS = 20
-"""Without a past from before the pods, a baseline waits for the first number of requests until the canary has traffic,
-and then for the second."""
+"""The fewest requests of a baseline. Without a past from before the pods, they are enough only once the canary has
+traffic."""
 _FIRST_POD_SECONDS = 600.0
-"""Without a controller, the pods of a canary can run for days before its first weight. Its release begins later."""
+"""The past from before the first pod is the baseline only for so long. Without a controller, the pods of a canary can
+run for days before its first weight, and its release begins later."""
 _MOST_GROWTH = 1.5
+"""A service whose requests have grown by more than this factor does not count as recovered."""
 _TIMES_BETTER = 4.0
-"""A service has recovered if its harm has fallen by this factor, and its requests have not grown by the other one."""
+"""A service has recovered if its harm has fallen by this factor, and its requests have not grown by
+``_MOST_GROWTH``."""
 
 type Baselines = tuple[StoredBaseline, ...]
 
@@ -41,7 +45,8 @@ class FirstPod(NamedTuple):
 
 
 def use(sources: Sources, baselines: Baselines) -> Sources:
-    """Decisions use the stored form, so that they do not depend on who has measured it."""
+    """Gives each source its stored baseline. Decisions use the stored form, so that they do not depend on who has
+    measured it."""
     loaded = {stored.source: stored_baseline.load(stored) for stored in baselines}
     return {
         source: dataclasses.replace(sources.get(source, SourceState()), baseline=loaded.get(source))
@@ -61,14 +66,16 @@ def complete(baselines: Baselines, sources: Sources, before_pods: Mapping[Source
 
 
 def follow_recovery(baselines: Baselines, sources: Sources) -> Baselines:
-    """Trouble from before the release excuses harm only while it lasts."""
+    """Renews the baseline of each source that has recovered. Trouble from before the release excuses harm only while it
+    lasts."""
     broken = {stored.source for stored in baselines if stored.is_broken}
     recovered = (source for source, state in sources.items() if _has_recovered(state, was_broken=source in broken))
     return _replace(baselines, (sources[source].past.store(source) for source in recovered))
 
 
 def _has_recovered(state: SourceState, *, was_broken: bool) -> bool:
-    """Many further requests, such as those of a scanner, only dilute the usual harm."""
+    """Whether a source is clearly better than its baseline. Many further requests, such as those of a scanner, only
+    dilute the usual harm."""
     if state.baseline is None or state.past.pace.rate > _MOST_GROWTH * (state.baseline.rate or math.inf):
         return False
     if was_broken and state.past.well is not None:
@@ -79,12 +86,14 @@ def _has_recovered(state: SourceState, *, was_broken: bool) -> bool:
 
 
 def renew_if_calm(baselines: Baselines, sources: Sources) -> Baselines:
-    """For the new version at 100%. It does not answer for what stable has done too, such as a 404 for a feature."""
+    """Renews the baseline of each calm source, for the new version at 100%. That does not answer for what stable has
+    done too, such as a 404 for a feature."""
     return _replace(baselines, (state.past.store(source) for source, state in sources.items() if _is_calm(state)))
 
 
 def renew_lifetimes(baselines: Baselines, sources: Sources) -> Baselines:
-    """For the new version at 100%. Young pods of stable can have served a rare endpoint only during the release."""
+    """Renews the lifetime counters of each calm source, for the new version at 100%. Young pods of stable can have
+    served a rare endpoint only during the release."""
     renewed = []
     for stored in baselines:
         state = sources[stored.source]
@@ -102,7 +111,8 @@ def _is_calm(state: SourceState) -> bool:
 
 
 def forget_harm(sources: Sources) -> Sources:
-    """After a failed release. Its harm must neither become the baseline of the next one, nor make that one a fix."""
+    """Takes the harm of a failed release out of the past. It must neither become the baseline of the next one, nor make
+    that one a fix."""
     restored = {
         source: dataclasses.replace(state, past=state.past.return_to(state.baseline))
         for source, state in sources.items()
@@ -112,20 +122,20 @@ def forget_harm(sources: Sources) -> Sources:
 
 
 def expect_repair(baselines: Baselines, sources: Sources) -> Baselines:
-    """For the bake of a fix: the service must be as well as before its trouble."""
+    """Returns the baselines for the bake of a fix: the service must be as well as before its trouble."""
     well = {stored.source: sources[stored.source].past.well for stored in baselines if stored.is_broken}
     known = (stored_baseline.store(source, usual, is_broken=True) for source, usual in well.items() if usual)
     return _replace(baselines, known)
 
 
 def accept_present(baselines: Baselines, sources: Sources) -> Baselines:
-    """What is accepted during a release does not make that release a fix."""
+    """Makes the present state the baseline. What is accepted during a release does not make that release a fix."""
     present = filter(None, (state.past.store(source) for source, state in sources.items()))
     return _replace(baselines, (dataclasses.replace(stored, is_broken=False) for stored in present))
 
 
 def _replace(baselines: Baselines, new: Iterable[StoredBaseline | None]) -> Baselines:
-    """The same tuple if nothing is new."""
+    """Replaces the baselines of the sources in ``new``. Returns the same tuple if nothing is new."""
     by_source = {stored.source: stored for stored in new if stored is not None}
     if not by_source:
         return baselines

@@ -11,11 +11,12 @@ from typing import NamedTuple
 from daemon.model.release_memory import OUTAGE_SECONDS
 
 LONGEST_HOLD_SECONDS = 300.0
-"""As for every other suspicion."""
+"""The longest hold for an outage of few requests, as for every other suspicion."""
 _STALL_SECONDS = 2.0
-"""As in the comparison of the versions, a strike follows the first clear harm by the canary itself."""
+"""Harm by the canary alone gets a strike after this time. As in the comparison of the versions, a strike follows the
+first clear harm."""
 _BLIP_SECONDS = 10.0
-"""A pod that stalls or goes away harms users for no longer."""
+"""A pod that stalls or goes away harms users for no longer than this."""
 
 
 class Effect(enum.Enum):
@@ -23,7 +24,7 @@ class Effect(enum.Enum):
     STRIKE = enum.auto()
     ROLLBACK = enum.auto()
     PAGE = enum.auto()
-    """The release continues."""
+    """A person gets a page, and the release continues."""
     TOLERATE = enum.auto()
     """The release continues, and the harmed requests are still counted."""
     ACCEPT = enum.auto()
@@ -35,30 +36,31 @@ class Case(NamedTuple):
 
     seconds: float
     is_real: bool = False
-    """It has harmed many more requests than usual."""
+    """Whether the outage has harmed many more requests than usual."""
     is_fix: bool = False
     is_overruled: bool = False
-    """A person has ended its hold or its strike."""
+    """Whether a person has ended the hold or the strike for the outage."""
     can_stable_serve: bool = True
     can_strike: bool = False
-    """The canary can return from 0%, and a strike can still show something."""
+    """Whether the canary can return from 0%, and a strike can still show something."""
     is_canary_well: bool = False
     seems_canary_well: bool = False
-    """By the few requests that it has had."""
+    """Whether the canary is well by the few requests that it has had."""
     is_against_canary: bool = False
-    """The canary's own requests are harmed too, and no peak explains that."""
+    """Whether the canary's own requests are harmed too, and no peak explains that."""
     is_prompted: bool = False
-    """It also began with a higher weight, and no source tells the versions apart."""
+    """Whether the evidence is against the canary, the outage began with a higher weight, and no source tells the
+    versions apart."""
     can_be_warm_up: bool = False
-    """It is slowness, and no source tells the versions apart. A cache does not fill at 0%."""
+    """Whether the harm is slowness, and no source tells the versions apart. A cache does not fill at 0%."""
     has_come_back: bool = False
-    """An earlier strike has ended the same harm."""
+    """Whether an earlier strike has ended the same harm."""
     is_explained: bool = False
-    """No source tells the versions apart, and the harm fits the canary alone."""
+    """Whether no source tells the versions apart, and the harm fits the canary alone."""
     is_lasting: bool = False
-    """It has lasted for longer than the trouble of a healthy canary does."""
+    """Whether the outage has lasted for longer than the trouble of a healthy canary does."""
     has_one_counter: bool = False
-    """Both versions get requests, and no source tells them apart. So no hold can bring evidence."""
+    """Whether both versions get requests, and no source tells them apart. No hold can then bring evidence."""
 
 
 class Row(NamedTuple):

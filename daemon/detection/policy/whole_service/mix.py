@@ -26,6 +26,7 @@ def is_another_mix(sources: Sources, symptom: Symptom, seconds: float, *, is_new
         return False
     served = add_up(reading.whole if pods.is_undivided else reading.stable for reading in pods.list_since(seconds))
     usual = _weigh_per_request(pods.baseline.stable, symptom)
+
     by_mix = 0.0
     for endpoint in served.endpoints:
         earlier = select_usual(pods.baseline, endpoint.name)
@@ -34,6 +35,7 @@ def is_another_mix(sources: Sources, symptom: Symptom, seconds: float, *, is_new
         elif not is_new_version:
             present = symptoms.select(served, endpoint.name)
             by_mix += endpoint.requests * (_weigh_per_request(present, symptom) - usual)
+
     seen_by_pods = served.requests * (_weigh_per_request(served, symptom) - usual)
     # The mix explains nothing of the harm that only a gateway sees, such as closed connections.
     seen_by_source = served.requests * symptoms.find_seen_excess(symptom)
@@ -49,7 +51,8 @@ def select_usual(baseline: Baseline, endpoint: str) -> RequestCounters:
 
 
 def _weigh_per_request(counters: RequestCounters, symptom: Symptom) -> float:
-    """An endpoint has no histogram, so slowness is weighed by the time that the requests take."""
+    """Returns the harm of the symptom per request. An endpoint has no histogram, so slowness is weighed by the time
+    that the requests take."""
     if symptom.slower_than:
         return symptoms.mean_seconds(counters) / symptom.slower_than
     return rate(symptoms.count_failures(counters))

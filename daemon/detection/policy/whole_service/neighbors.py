@@ -19,15 +19,17 @@ from daemon.model.verdict import CanaryVerdict, VerdictState
 from daemon.model.weights import FULL_PERCENT
 
 _BASELINE_SECONDS = 300.0
-"""The releases of a namespace can overlap for days, so the baseline of a service between its own ones is renewed."""
+"""The baseline of a service between its own releases is renewed after this time, because the releases of a namespace
+can overlap for days."""
 _LATE_ANSWER_SECONDS = 45.0
-"""From the first harm by a canary until its strike, and then until the clients of its last requests give up."""
+"""The time from the first harm by a canary until its strike, and then until the clients of its last requests give
+up."""
 _MOST_NAMED = 20
 _OPEN = frozenset({OutagePhase.HELD, OutagePhase.TOLERATED, OutagePhase.CUT, OutagePhase.SHARED})
 
 
 class Report(NamedTuple):
-    """The outage of one service. ``is_own``: its own new version, or one that has paged, explains it."""
+    """The outage of one service. ``is_own`` is true if its own new version, or one that has paged, explains it."""
 
     outage: Outage
     is_own: bool
@@ -49,7 +51,8 @@ class Neighbors(NamedTuple):
 
 
 def watch(service: Service, at: datetime.datetime, *, is_wanted: bool) -> Service:
-    """Between its own releases, a service is compared with its past only while another one is released."""
+    """Begins, renews or ends the comparison of a service with its past between its own releases. It runs only while
+    another service is released."""
     if service.watched_since is None and not is_wanted:
         return service
     if service.watched_since is not None and is_wanted:
@@ -68,7 +71,7 @@ def _is_calm(service: Service) -> bool:
 
 
 def report_analysed(memory: ReleaseMemory) -> Report | None:
-    """Of a service whose own canary is under analysis."""
+    """Returns the outage of a service whose own canary is under analysis, or None."""
     outage = memory.outage
     share = memory.weight / FULL_PERCENT
     if outage is None or outage.phase not in {*_OPEN, OutagePhase.ONLY_STABLE}:
@@ -84,7 +87,7 @@ def report_analysed(memory: ReleaseMemory) -> Report | None:
 
 
 def report_alone(service: Service, at: datetime.datetime, *, is_promoted: bool) -> Report | None:
-    """Of a service with one version."""
+    """Returns the outage of a service with one version, or None."""
     if not (is_promoted or service.watched_since) or (found := service.find_trouble(1.0)) is None:
         return None
     return Report(outages.begin(found, ReleaseMemory(), at), is_own=is_promoted and found.is_from_start)
@@ -110,7 +113,8 @@ def observe(memory: ReleaseMemory, reading: Reading, at: datetime.datetime, *, i
 def advance(
     service: Service, memory: ReleaseMemory, neighbors: Neighbors, at: datetime.datetime, *, is_resumed: bool
 ) -> ReleaseMemory:
-    """``is_resumed``: a person has ended a hold of this release."""
+    """Begins, follows or ends the hold of a release for a neighbor's outage. ``is_resumed`` is true if a person has
+    ended a hold of this release."""
     neighbor = memory.neighbor
     if (held_for := find_open(memory)) is not None:
         neighbor = _follow(held_for, memory, neighbors, at, is_resumed=is_resumed)
@@ -154,7 +158,8 @@ def _follow(
 
 
 def apply(verdict: CanaryVerdict) -> CanaryVerdict:
-    """Whatever is known against the canary itself comes first."""
+    """Makes the verdict suspect while the release is held for a neighbor. Whatever is known against the canary itself
+    comes first."""
     neighbor = find_open(verdict.memory)
     if neighbor is None or verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING}:
         return verdict

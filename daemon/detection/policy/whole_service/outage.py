@@ -17,7 +17,7 @@ _QUIET_SECONDS = 5.0
 _LULL_SECONDS = 30.0
 """Harm that returns so soon continues the last outage. For users, a service that fails in waves is not well between."""
 _FORGOTTEN_SECONDS = 300.0
-"""Without requests, nothing shows the end of an outage."""
+"""An outage without harm for this long is forgotten. Without requests, nothing shows its end."""
 _REPORT_SECONDS = 60.0
 """The time that the service has to recover once the canary's pods are gone. They can need half of it to end."""
 _REMOVAL_SECONDS = 180.0
@@ -26,7 +26,8 @@ _RECOVERED_SECONDS = 30.0
 
 
 def begin(trouble: Trouble, memory: ReleaseMemory, at: datetime.datetime, ended: Outage | None = None) -> Outage:
-    """``ended`` is the last outage of this release."""
+    """Returns a new outage for this trouble. ``ended`` is the last outage of this release, which it continues after a
+    short lull."""
     since = trouble.since
     excess = trouble.excess
     has_waves = False
@@ -58,6 +59,7 @@ def observe(outage: Outage, reading: Reading, at: datetime.datetime, *, is_alone
     symptom = outage.symptom
     if reading.source is not symptom.source:
         return outage
+
     whole = reading.whole
     # A canary at 100% does not show that stable has recovered.
     counts_all = symptom.is_undivided or (is_alone and outage.phase is not OutagePhase.ONLY_STABLE)
@@ -82,10 +84,12 @@ def observe(outage: Outage, reading: Reading, at: datetime.datetime, *, is_alone
 
 
 def sharpen(outage: Outage, trouble: Trouble | None, source: SourceState) -> Outage:
-    """Changes to the requests that show the outage better. It keeps its start. ``source`` is that of its symptom."""
+    """Changes the symptom of an outage to the requests that show it better. The outage keeps its start. ``source`` is
+    that of its symptom."""
     if trouble is None:
         return outage
     outage = dataclasses.replace(outage, evidence=trouble.text)
+
     was_undivided = outage.symptom.is_undivided
     is_undivided = trouble.symptom.is_undivided
     is_larger = was_undivided == is_undivided and weigh_excess(trouble) > 2 * weigh_excess(outage)
@@ -97,12 +101,14 @@ def sharpen(outage: Outage, trouble: Trouble | None, source: SourceState) -> Out
             stable_odds=symptoms.CERTAIN,
             excess=max(outage.excess, trouble.excess),
         )
+
     unread_seconds = seconds_between(source.compared_at or outage.harmed_at, trouble.harmed_at)
     is_silent = max(unread_seconds, source.silent_seconds) > STALE_SECONDS
     has_other_source = trouble.symptom.source is not outage.symptom.source
     is_blind = outage.stable_odds <= -symptoms.CERTAIN or (is_silent and has_other_source)
     if not (is_blind and seconds_between(outage.harmed_at, trouble.harmed_at) > STALE_SECONDS):
         return outage
+
     # The harm can have changed or become weaker. But one ordinary error prolongs a trouble too, so it is tested anew.
     symptom = trouble.symptom
     weaker = symptoms.bound_shares(symptom.usual_share, symptom.harmed_share)[1]

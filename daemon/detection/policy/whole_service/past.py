@@ -18,27 +18,31 @@ from daemon.model.measurements import NO_COUNTERS, EndpointCounters, RequestCoun
 from daemon.model.release_memory import Source, StoredBaseline
 
 MEMORY_SECONDS = 180.0
-"""Older requests count less and less."""
+"""The time constant with which older requests count less and less."""
 _PERIOD_SECONDS = 10.0
 _PERIOD_REQUESTS = 20
 _KEPT_REQUESTS = 1000
-"""Enough to tell 3% of failures from none. A quiet service keeps so many, however old they are."""
+"""A quiet service keeps so many requests, however old they are. They are enough to tell 3% of failures from none."""
 _CHANGED = 6.0
-"""A log-likelihood ratio: 400 to 1."""
+"""The log-likelihood ratio from which the service has changed: 400 to 1."""
 _DOUBTFUL = 0.5
+"""From this log-likelihood ratio of a change, a period waits for more requests. Otherwise, mild trouble would become
+usual bit by bit."""
 _DOUBTFUL_REQUESTS = 300
-"""With this ratio, a period waits for more requests. Otherwise, mild trouble would become usual bit by bit."""
+"""A period with a doubtful change waits for at most so many requests."""
 _TROUBLE_TIMES = 2.0
+"""Trouble has this multiple of the earlier harm."""
 _TROUBLE_SECONDS = 6 * 3600.0
-"""Trouble has this multiple of the earlier harm. After so long it is usual, or else each release would be a fix."""
+"""After so long, trouble is usual. Otherwise, each release would be a fix."""
 _SEVERE_FAILED = 0.06
+"""Trouble is severe if at least this further share of all requests fails. Less is too common to make a fix."""
 _SEVERE_SLOW = 0.25
-"""Severe trouble harms at least these further shares of all requests. Less is too common to make a fix."""
+"""Trouble is severe if at least this further share of all requests is far slower. Less is too common to make a fix."""
 _MIN_REQUESTS = 30
 
 
 class Pace(NamedTuple):
-    """``requests`` were observed in ``seconds`` of the whole service."""
+    """The request rate of a service: ``requests`` were observed in ``seconds`` of the whole service."""
 
     requests: float = 0.0
     seconds: float = 0.0
@@ -53,7 +57,8 @@ class Pace(NamedTuple):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Past:
-    """Of one source. ``earlier`` begins with the counters since the start, and ``latest`` is the open period."""
+    """The last minutes of a service by one source. ``earlier`` begins with the counters since the start, and ``latest``
+    is the open period."""
 
     earlier: RequestCounters = NO_COUNTERS
     latest: RequestCounters = NO_COUNTERS
@@ -67,12 +72,14 @@ class Past:
     worse_seconds: float = 0.0
 
     def add(self, reading: Reading, served: RequestCounters) -> Past:
-        """``served``: the requests of the reading that show what is usual. Those of a canary do not."""
+        """Adds a reading. ``served`` are those of its requests that show what is usual, which those of a canary do
+        not."""
         earlier = self.earlier
         latest = add_up((self.latest, served))
         lifetime = reading.lifetime or self.lifetime
         if not earlier.requests and (total := add_up(lifetime)).requests:
             earlier = _scale(total, min(1.0, _KEPT_REQUESTS / total.requests))
+
         pace = self.pace.add(reading, kept=_fade(reading.seconds, self.pace.requests))
         period = self.latest_seconds + reading.seconds
         worse_seconds = self.worse_seconds + reading.seconds
@@ -86,6 +93,7 @@ class Past:
             well=self.well,
             worse_seconds=worse_seconds,
         )
+
         if period < _PERIOD_SECONDS or latest.requests < _PERIOD_REQUESTS:
             return past
         change = max(weigh_worse(latest, than=earlier), weigh_worse(earlier, than=latest))
@@ -140,7 +148,7 @@ class Past:
         return more_failed >= _SEVERE_FAILED or more_slow >= _SEVERE_SLOW
 
     def store(self, source: Source) -> StoredBaseline | None:
-        """None if the source has counted too few requests."""
+        """Returns this past as a stored baseline, or None if the source has counted too few requests."""
         closed = self._close_period()
         if closed.earlier.requests < _MIN_REQUESTS and not closed.is_in_trouble:
             return None

@@ -13,7 +13,7 @@ from daemon.model.measurements import DetectionLimits
 from daemon.model.release_memory import Source
 
 _BATCH_SECONDS = 0.95
-"""An outage must last for seconds, so readings are joined to save CPU time."""
+"""Readings are joined up to this length to save CPU time. An outage must last for seconds anyway."""
 _RECENT_SECONDS = 15.0
 _RECENT_REQUESTS = 30
 _MOST_RECENT_READINGS = 60
@@ -23,7 +23,8 @@ _RECENT_GAPS = 5
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class SourceState:
-    """``course`` has the requests of stable, or all requests if ``is_undivided``."""
+    """What one source knows of a service. ``course`` has the requests of stable, or all requests if
+    ``is_undivided``."""
 
     past: Past = dataclasses.field(default_factory=Past)
     rate: RecentRate = dataclasses.field(default_factory=RecentRate)
@@ -32,14 +33,15 @@ class SourceState:
     is_undivided: bool = False
     waiting: Reading | None = None
     silent_seconds: float = math.inf
-    """Since stable last answered."""
+    """The time since stable last answered."""
     recent: tuple[Reading, ...] = ()
     """The last readings of the course that had requests."""
     compared_at: datetime.datetime | None = None
-    """When the course ends."""
+    """When the last reading was added to the course."""
 
     def batch(self, reading: Reading, share: float) -> tuple[SourceState, Reading | None]:
-        """Returns the joined readings once they are long enough."""
+        """Joins a reading to the waiting ones. Returns the new state, and the joined readings once they are long
+        enough."""
         joined = reading if self.waiting is None else self.waiting.join(reading)
         if joined.seconds < _BATCH_SECONDS:
             return dataclasses.replace(self, waiting=joined), None
@@ -51,7 +53,8 @@ class SourceState:
     def compare(
         self, reading: Reading, limits: DetectionLimits, share: float, start_seconds: float, at: datetime.datetime
     ) -> SourceState:
-        """``share``: the part of the requests that the new version gets. ``start_seconds`` is that of ``Baseline``."""
+        """Compares a reading with the baseline. ``share`` is the part of the requests that the new version gets.
+        ``start_seconds`` is as in ``Baseline``."""
         if self.baseline is None:
             return self
         is_undivided = reading.canary is None or share == 1
@@ -92,7 +95,7 @@ type Sources = Mapping[Source, SourceState]
 
 
 def restart(sources: Sources) -> Sources:
-    """Earlier requests no longer count."""
+    """Begins the comparison of each source anew, so that earlier requests no longer count."""
     return {source: state.restart() for source, state in sources.items()}
 
 

@@ -27,20 +27,20 @@ from daemon.model.weights import FULL_PERCENT
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Service:
-    """A new leader collects all of this again."""
+    """What the leader knows of a service as a whole. It is not stored, so a new leader collects all of it again."""
 
     sources: Sources = dataclasses.field(default_factory=dict)
     troubles: Troubles = dataclasses.field(default_factory=dict)
-    """As of the last reading of each source."""
+    """The troubles as of the last reading of each source."""
     first_pod: FirstPod | None = None
-    """Set while the canary has pods."""
+    """The start of the canary's first pod. It is set while the canary has pods."""
     ended: Outage | None = None
     """The last outage, if it has ended by itself."""
     watched_since: datetime.datetime | None = None
-    """Between its releases: since when it has a baseline, because another service of the namespace is released."""
+    """Between its releases: since when the service has a baseline, because another one of the namespace is released."""
 
     def restart(self) -> Service:
-        """Earlier requests no longer count."""
+        """Begins the comparison anew, so that earlier requests no longer count."""
         return dataclasses.replace(self, sources=sources.restart(self.sources), troubles={})
 
     def forget_harm(self) -> Service:
@@ -54,7 +54,8 @@ class Service:
 
 
 class Judgement(NamedTuple):
-    """``signs`` are about a new version that has all requests."""
+    """The result of one step of the comparison with the past. ``signs`` are about a new version that has all
+    requests."""
 
     service: Service
     memory: ReleaseMemory
@@ -68,7 +69,8 @@ def resume(earlier: Service, memory: ReleaseMemory, *, has_same_pods: bool) -> S
 
 
 def follow_pods(service: Service, at: datetime.datetime, template: str | None) -> Service:
-    """``template`` is that of the canary's pods, or None if it has none."""
+    """Notes the first pod of the canary, with the past up to then. ``template`` is that of the canary's pods, or None
+    if it has none."""
     first = service.first_pod
     if template is None:
         first = None
@@ -86,9 +88,11 @@ def add(
     share: float,
     start_seconds: float | None,
 ) -> tuple[Judgement, Reading | None]:
-    """Also returns the joined reading once it is long enough. ``start_seconds`` is None between releases."""
+    """Adds a reading. Returns the new judgement, and the joined reading once it is long enough. ``start_seconds`` is
+    None between releases."""
     service, memory, _ = known
     state, reading = service.sources.get(new.source, SourceState()).batch(new, share)
+
     troubles = service.troubles
     if reading is not None and (start_seconds is not None or service.watched_since):
         state = state.compare(reading, limits, share=share, start_seconds=start_seconds or 0.0, at=at)
@@ -97,9 +101,11 @@ def add(
         course, found = trouble.describe(compared, new.source, limits, share, is_new_version=is_new_version)
         state = dataclasses.replace(state, course=course)
         troubles = {**troubles, new.source: found}
+
     if reading is not None and memory.outage is not None:
         outage = outages.observe(memory.outage, reading, at, is_alone=share == 1)
         memory = dataclasses.replace(memory, outage=peaks.observe(outage, reading, state.baseline))
+
     service = dataclasses.replace(service, sources={**service.sources, new.source: state}, troubles=troubles)
     return Judgement(service, memory), reading
 
@@ -120,7 +126,7 @@ def _complete_baselines(service: Service, memory: ReleaseMemory, at: datetime.da
 
 
 def hand_over(service: Service, memory: ReleaseMemory, at: datetime.datetime) -> Judgement:
-    """The canary is about to get all requests, or its analysis ends without that."""
+    """Settles the baselines when the canary is about to get all requests, or its analysis ends without that."""
     # Without traffic, as in a blue-green release, the baseline of a quiet service is still open.
     service, memory, _ = _complete_baselines(service, memory, at, needed=0)
     is_long = outages.seconds_between(memory.pods_since or at, at) >= MEMORY_SECONDS
@@ -139,7 +145,10 @@ def judge_analysis(
     is_undo: bool,
     alert_since: datetime.datetime | None,
 ) -> Judgement:
-    """``alert_since``: the start of the oldest critical alert about stable that still fires."""
+    """Takes the baselines, decides whether the release is a fix, and follows an outage during the analysis.
+
+    ``alert_since`` is the start of the oldest critical alert about stable that still fires.
+    """
     at = circumstances.at
     has_begun = service.first_pod is not None or memory.has_traffic
     if has_begun:
@@ -201,7 +210,7 @@ def _follow_outage(service: Service, before: ReleaseMemory, circumstances: Circu
 
 
 def _measure_load(outage: Outage, known: Sources) -> Outage:
-    """For a new outage, from the readings since its harm began."""
+    """Measures the load of a new outage, from the readings since its harm began."""
     source = peaks.choose_source(outage, {source: state.rate for source, state in known.items()})
     state = known[source]
     outage = peaks.begin(outage, source, state.rate)
@@ -216,7 +225,8 @@ def begin_bake(service: Service, memory: ReleaseMemory) -> Judgement:
 
 
 def begin_bake_at_once(service: Service, memory: ReleaseMemory) -> Judgement:
-    """No analysis has taken a baseline, so it is the past of the version that the deployment replaces."""
+    """Begins a bake for which no analysis has taken a baseline. That is then the past of the version that the
+    deployment replaces."""
     taken = baselines.complete(memory.baselines, service.sources, {}, needed=baselines.FEWEST_REQUESTS)
     memory = dataclasses.replace(memory, is_fix=any(stored.is_broken for stored in taken))
     service, memory, _ = _set_baselines(service, memory, taken)
@@ -226,7 +236,8 @@ def begin_bake_at_once(service: Service, memory: ReleaseMemory) -> Judgement:
 def judge_promoted(
     service: Service, memory: ReleaseMemory, limits: DetectionLimits, at: datetime.datetime
 ) -> Judgement:
-    """Signs that last cause a page. A fix may be slower than stable, unless it was meant to end measured trouble."""
+    """Returns the signs of a promoted version. Those that last cause a page. A fix may be slower than stable, unless it
+    was meant to end measured trouble."""
     signs = trouble.find_signs(service.sources, service.troubles, limits)
     if any(stored.is_broken for stored in memory.baselines):
         age = outages.seconds_between(memory.pods_since or at, at)
@@ -239,7 +250,8 @@ def judge_promoted(
 
 
 def judge_ended(service: Service, outage: Outage, at: datetime.datetime, *, is_rolled_back: bool) -> Outage | None:
-    """After a release without a promotion. Its outage is followed also if other evidence has caused the rollback."""
+    """Follows the outage of a release that has ended without a promotion, also if other evidence has caused the
+    rollback."""
     if (
         is_rolled_back
         and outage.is_real

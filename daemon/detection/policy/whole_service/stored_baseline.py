@@ -14,12 +14,13 @@ _MAX_NAME_LENGTH = 256
 
 
 def store_counters(source: Source, baseline: Baseline) -> StoredBaseline:
-    """For a release that an earlier version of Pullback has begun."""
+    """Returns a stored baseline with only the totals, for a release that an earlier version of Pullback has begun."""
     return StoredBaseline(source, baseline.rate, (_store_total(baseline.stable),))
 
 
 def store(source: Source, baseline: Baseline, *, is_broken: bool) -> StoredBaseline:
-    """Of its lifetime, only the endpoints are kept that had few requests recently."""
+    """Returns the stored form of a baseline. Of its lifetime, it keeps only the endpoints that had few requests
+    recently."""
     recent = baseline.stable
     lifetime = baseline.lifetime
     known = {endpoint.name for endpoint in recent.endpoints if endpoint.requests >= _MIN_ENDPOINT_REQUESTS}
@@ -67,7 +68,7 @@ def _store_statuses(statuses: Statuses) -> tuple[StatusCount, ...]:
 
 
 def load(stored: StoredBaseline) -> Baseline | None:
-    """None if the record has lost its requests."""
+    """Returns the baseline in a record, or None if the record has lost its requests."""
     recent = _load_counters(stored.recent)
     return Baseline(recent, stored.rate, lifetime=_load_counters(stored.lifetime)) if recent.requests > 0 else None
 

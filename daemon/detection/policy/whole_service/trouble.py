@@ -29,16 +29,18 @@ _ADVANTAGE = 3.0
 """One endpoint, or slowness, describes an outage only if it shows so many times as much harm."""
 _OUTAGES = (Harm.FAILED, Harm.ABANDONED, Harm.SLOW)
 _REFUSALS = frozenset({Harm.REFUSED, Harm.THROTTLED})
-"""They are no outage, because a scanner causes them too."""
+"""The kinds of harm that are no outage, because a scanner causes them too."""
 _MILD_SECONDS = 15.0
 _MILD_TIMES = 2.0
 """Less than this multiple of the usual share never becomes clear evidence."""
 _MOST = 0.5
+"""One endpoint is an outage if more than this share of its requests fails."""
 _LEAST_PART = 0.01
-"""One endpoint is an outage only if most of its requests fail, or if it harms this part of all requests."""
+"""One endpoint of which most requests do not fail is an outage only if it harms this part of all requests."""
 _TIMES_USUAL_RATE = 1.5
 _MORE_PER_SECOND = 3.0
-"""A log-likelihood ratio: 20 to 1. The share of the harmed requests has clear evidence of its own."""
+"""The log-likelihood ratio for more harmed requests per second than usual: 20 to 1. Their share has clear evidence of
+its own."""
 
 
 class Hint(enum.Enum):
@@ -46,7 +48,7 @@ class Hint(enum.Enum):
 
     NONE = enum.auto()
     TIME = enum.auto()
-    """Only the time at which it began can point at the canary."""
+    """Only the time at which the harm began can point at the canary."""
     PODS = enum.auto()
     """The canary's pods lack about as many answers."""
 
@@ -60,16 +62,16 @@ class Trouble(NamedTuple):
     since: datetime.datetime
     harmed_at: datetime.datetime
     share: float
-    """Of the requests, above the usual one."""
+    """The harmed share of the requests, above the usual one."""
     excess: float
     """The harmed requests above the usual number."""
     is_lasting: bool = False
-    """It has lasted for longer than the trouble of a healthy canary does."""
+    """Whether the trouble has lasted for longer than that of a healthy canary does."""
     is_from_start: bool = False
-    """It began with the first requests that the source has compared."""
+    """Whether the trouble began with the first requests that the source has compared."""
     hint: Hint = Hint.NONE
     is_minor: bool = False
-    """It is too small for an outage. Only the bake reports it."""
+    """Whether the trouble is too small for an outage. Only the bake reports it."""
 
 
 class _Words(NamedTuple):
@@ -108,10 +110,11 @@ type Troubles = Mapping[Source, tuple[Trouble, ...]]
 def describe(
     sources: Sources, source: Source, limits: DetectionLimits, share: float, *, is_new_version: bool
 ) -> tuple[Course, tuple[Trouble, ...]]:
-    """The troubles of one source, and its course without the harm that is none. That must not age a later outage.
+    """Returns the course of one source, and its troubles. The course loses the harm that is none, which must not age a
+    later outage.
 
-    ``share``: the part of the requests that the canary gets. ``is_new_version``: the compared requests are not those of
-    the version that the baseline describes.
+    ``share`` is the part of the requests that the canary gets. ``is_new_version`` is true if the compared requests are
+    not those of the version that the baseline describes.
     """
     state = sources[source]
     troubles = []
@@ -120,6 +123,7 @@ def describe(
     at = state.compared_at
     if baseline is None or at is None:
         return course, ()
+
     counted_part = state.coverage * (1.0 if state.is_undivided else 1 - share)
     for worse in _list_worse(state, baseline, limits, _Words.choose(state, share, is_new_version=is_new_version)):
         symptom = _build_symptom(source, state, baseline, worse)
@@ -164,7 +168,8 @@ def weigh_excess(harm: Trouble | Outage) -> float:
 
 
 def find_signs(sources: Sources, troubles: Troubles, limits: DetectionLimits) -> list[Sign]:
-    """Of a new version that has all requests: its refusals, and the kinds of harm that these troubles have."""
+    """Returns the signs of a new version that has all requests: its refusals, and the kinds of harm that these troubles
+    have."""
     application = sources.get(Source.PODS, SourceState()).course
     signs = []
     for source, state in sources.items():
@@ -192,7 +197,8 @@ def _build_symptom(source: Source, state: SourceState, baseline: Baseline, worse
 
 
 def _forget_mild_runs(course: Course) -> Course:
-    """A service that fails a little more than usual has a run that never ends. It would dilute a later outage."""
+    """Ends the runs of only a little more harm than usual. Such a run never ends by itself, and would dilute a later
+    outage."""
     harms = course.harms
     for endpoint, scope in (("", harms.total), *harms.endpoints.items()):
         for harm in _OUTAGES:
@@ -212,17 +218,18 @@ def _forget(course: Course, worse: _Worse) -> Course:
 
 
 def _find_usual_rate(baseline: Baseline, endpoint: str) -> float:
-    """Requests per second."""
+    """Returns the requests per second of an endpoint in the baseline, or of the whole service."""
     return baseline.rate * symptoms.select(baseline.stable, endpoint).requests / baseline.stable.requests
 
 
 def _is_clearly_more(harmed: float, expected: float) -> bool:
-    """Takes both for counts of independent events."""
+    """Whether ``harmed`` is significantly above ``expected``. It takes both for counts of independent events."""
     return not expected or harmed * math.log(harmed / expected) - (harmed - expected) >= _MORE_PER_SECOND
 
 
 def _list_worse(state: SourceState, baseline: Baseline, limits: DetectionLimits, words: _Words) -> Iterator[_Worse]:
-    """The whole service before its endpoints, and failures before slowness."""
+    """Yields what is clearly worse than the baseline: the whole service before its endpoints, and failures before
+    slowness."""
     course = state.course
     # Errors are fast, so a service that has failed a lot is no standard for speed.
     is_speed_known = rate(symptoms.count_failures(baseline.stable)) < FAILS_FAR_MORE
@@ -250,6 +257,7 @@ def _list_worse(state: SourceState, baseline: Baseline, limits: DetectionLimits,
                     is_lasting=watch.level is Level.LASTING,
                     is_from_start=run.is_from_start,
                 )
+
         slowness = course.slow_endpoints.by_name.get(endpoint) if endpoint else course.slowness
         if counts_speed and slowness is not None:
             yield from _list_far_slower(slowness, endpoint, baseline=baseline, limits=limits, words=words)
@@ -265,6 +273,7 @@ def _list_far_slower(
     requests, slow = total(symptoms.count_slower(block.canary, limit) for block in slowness.latest)
     # Only the last blocks of the spell have kept their counters.
     times = slowness.spell.seconds / sum(block.seconds for block in slowness.latest)
+
     yield _Worse(
         text=slowness.describe_spell(_name(endpoint), (words.durations, words.before)),
         harm=Harm.SLOW,
