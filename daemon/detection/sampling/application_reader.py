@@ -10,12 +10,14 @@ from daemon.model.measurements import EndpointCounters, MeasuredPod
 from daemon.util import errors
 
 _MIN_PAUSE_SECONDS = 1.0
+"""The shortest pause between two reads of an application."""
 _MAX_PAUSE_SECONDS = 30.0
-"""Each failed read doubles the pause. Many exporters have no series before their first request."""
+"""Each failed read doubles the pause, up to this. Many exporters have no series before their first request."""
 
 
 class ApplicationReader:
-    """Of one pod. Between two reads, and after a failed one, the endpoints stay as they are."""
+    """Reads the endpoints of the application in one pod. Between two reads, and after a failed one, they stay as they
+    are."""
 
     def __init__(self, metrics: PodMetrics) -> None:
         self._counter = PodCounter(metrics)
@@ -24,7 +26,8 @@ class ApplicationReader:
         self._pause = _MIN_PAUSE_SECONDS
 
     async def read(self, pod: MeasuredPod, share: float) -> tuple[EndpointCounters, ...]:
-        """The requests since the first read. The answers take at most ``share`` of the pod's time."""
+        """Returns the requests to each endpoint since the first read. The answers take at most ``share`` of the pod's
+        time."""
         now = asyncio.get_running_loop().time()
         if now < self._due_at or not pod.endpoints[1:]:
             return self._endpoints

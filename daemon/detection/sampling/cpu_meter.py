@@ -11,13 +11,13 @@ from collections.abc import Callable, Coroutine, Generator
 from typing import Any
 
 _MEMORY_SECONDS = 1.0
-"""Of CPU time, for the mean in ``CpuMeter.stretch``."""
+"""``CpuMeter.stretch`` is the mean over about so many seconds of CPU time."""
 
 _current = contextvars.ContextVar["CpuMeter | None"]("cpu_meter", default=None)
 
 
 class CpuMeter:
-    """``cpu_time`` returns the CPU seconds of the calling thread."""
+    """Adds up the CPU time of the work that it runs. ``cpu_time`` returns the CPU seconds of the calling thread."""
 
     def __init__(self, cpu_time: Callable[[], float]) -> None:
         self.cpu_time = cpu_time
@@ -30,7 +30,7 @@ class CpuMeter:
         self.stretch = (self.stretch * _MEMORY_SECONDS + elapsed) / (_MEMORY_SECONDS + cpu_seconds)
 
     def take(self) -> float:
-        """The seconds since the last call."""
+        """Returns the CPU seconds since the last call, and begins again at 0."""
         seconds = self.seconds
         self.seconds = 0.0
         return seconds

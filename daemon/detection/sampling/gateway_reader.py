@@ -24,22 +24,25 @@ from daemon.util import errors
 from daemon.util.parsing.lenient import at
 
 _MAX_PODS = 25
-"""Both versions are read from the same gateways, so a part of them is enough."""
+"""The most gateway pods that are read. Both versions are read from the same gateways, so a part of them is enough."""
 _FIND_SECONDS = 15.0
+"""The pause between two lists of the gateway pods."""
 _FIND_LOST_SECONDS = 2.0
-"""Between two lists of the pods. The second applies while one cannot be read: it can have moved."""
+"""The pause between two lists of the gateway pods while one cannot be read. It can have moved."""
 _SLOW_SECONDS = 0.5
+"""A pod that fails again, and takes longer than this, is not read for a while if the reads of other pods would wait for
+it."""
 _SLOW_PAUSE_SECONDS = 10.0
-"""A pod that fails again this slowly is not read for a while, if the reads of other pods would wait for it."""
+"""How long a pod is not read after it has failed repeatedly and slowly."""
 _READS_AT_ONCE = 6
-"""Each page can have megabytes."""
+"""The most gateway pods that are read at the same time. Each page can have megabytes."""
 _REFRESH_PAUSES = 20
 """The protection check accepts counters of the age of so many pauses, so it rarely reads an expensive gateway."""
 _TRAEFIK_KINDS = frozenset({"TraefikService", "IngressRoute"})
 
 type _ByService = Mapping[Service, RequestCounters]
 type _Sent = list[RequestCounters]
-"""To the canary, to stable, and to a subset without pods."""
+"""The requests of a gateway to the canary, to stable, and to a subset without pods."""
 
 
 class _Answer(NamedTuple):
@@ -48,7 +51,9 @@ class _Answer(NamedTuple):
 
 
 class GatewayReader:
-    """``counters`` are those of the last read, by pod. ``problems`` says why a pod cannot be read.
+    """Lists and reads the gateway pods for all canaries.
+
+    ``counters`` are those of the last read, by pod. ``problems`` says why a pod cannot be read.
 
     All replicas are read in one *round*. If they took turns, a burst of one second would show in several samples, and
     look like harm that lasts.
@@ -59,7 +64,8 @@ class GatewayReader:
         find: Callable[[], Awaitable[tuple[MeasuredPod, ...]]],
         read: Callable[[MeasuredPod], Awaitable[_ByService | tuple[_ByService, float]]],
     ) -> None:
-        """``read`` can add the seconds that the answer took. Otherwise, its whole time counts as the pod's work."""
+        """``find`` lists the pods, and ``read`` returns the counters of one. It can add the seconds that the answer
+        took. Otherwise, its whole time counts as the pod's work."""
         self._find = find
         self._read = read
         self._pods: tuple[MeasuredPod, ...] = ()
@@ -71,13 +77,13 @@ class GatewayReader:
         self.read_at: Mapping[str, float] = {}
         """By pod: when its ``counters`` were asked for."""
         self.round_began_at = self.round_ended_at = -math.inf
-        """Of the last complete round."""
+        """When the last complete round began and ended."""
         self.round_seconds = 0.0
-        """Between the last two rounds."""
+        """The time between the beginnings of the last two rounds."""
         self.pause = 0.0
         """The seconds between two rounds that the cost of the answers demands."""
         self.released: frozenset[str] = frozenset()
-        """As in ``MeasuredPod``."""
+        """The names of the Services that are in a release, for ``MeasuredPod.released``."""
         self._listed: tuple[MeasuredPod, ...] = ()
         self._costs: dict[str, read_cost.ReadCost] = {}
         self._parts: dict[Service, set[Service]] | None = None
@@ -139,7 +145,8 @@ class GatewayReader:
         self.pause = self._find_pause()
 
     def _find_pause(self) -> float:
-        """The most expensive gateway sets the pace. The pods of one namespace count as replicas of one gateway."""
+        """Returns the pause that the most expensive gateway demands. The pods of one namespace count as replicas of one
+        gateway."""
         costs = defaultdict[str, list[read_cost.ReadCost]](list)
         for pod in self._pods:
             if pod.name in self._costs:
@@ -147,7 +154,7 @@ class GatewayReader:
         return max(map(read_cost.pause_of_gateway, costs.values()), default=0.0)
 
     def find_coverage(self, canary: Canary, counted: int) -> float:
-        """The part of the canary's gateway pods that so many are."""
+        """Returns which part of the canary's gateway pods the ``counted`` ones are."""
         return counted / max(1, counted, sum(_serves(pod, canary) for pod in self._listed))
 
     def list_parts(self, services: Iterable[Service]) -> list[Service]:
@@ -159,7 +166,7 @@ class GatewayReader:
         return [*self._parts.get(service, ()) for service in services]
 
     def counters_for(self, canary: Canary) -> dict[str, _ByService]:
-        """Those of ``counters`` that count for this canary (invariant 11)."""
+        """Returns the counters of the gateway pods that serve this canary, by pod (invariant 11)."""
         names = (pod.name for pod in self._pods if _serves(pod, canary))
         return {name: self.counters[name] for name in names if name in self.counters}
 
@@ -186,6 +193,7 @@ class GatewayReader:
         began = now()
         if self.counters and began < self._paused_until.get(pod, began):
             return None
+
         try:
             async with self._places:
                 began = now()
@@ -198,6 +206,7 @@ class GatewayReader:
             # After a single failure, the interval goes on, and loses no request.
             is_kept = not is_repeated and pod.name in self.counters
             return _Answer(self.counters[pod.name], self.read_at[pod.name]) if is_kept else None
+
         self.problems.pop(pod.name, None)
         self._paused_until.pop(pod, None)
         counters, seconds = found if isinstance(found, tuple) else (found, now() - began)
@@ -211,19 +220,22 @@ class GatewayIntervals:
     def __init__(self, gateways: GatewayReader) -> None:
         self._gateways = gateways
         self.routes: Sequence[Route] = ()
-        """Of the canary. Some gateways name a backend after its place in a route."""
+        """The routes of the canary. Some gateways name a backend after its place in a route."""
         self.coverage = Coverage()
         self.weight = 0.0
-        """That of the canary, in percent."""
+        """The canary's weight, in percent."""
         self.subsets: Subsets | None = None
         self.namesake = ""
-        """See ``find_namesake``."""
+        """Says which backend of another namespace has the same name at Traefik. Empty if none has. See
+        ``find_namesake``."""
         self.not_before = -math.inf
-        """No interval begins with older counters. It would have requests from the time of another weight."""
+        """No interval begins with counters from before this time. It would have requests from the time of another
+        weight."""
         self.reset()
 
     def reset(self) -> None:
-        """Earlier requests do not count. Between releases, the canary's Service of a Rollout selects stable."""
+        """Begins anew, so that earlier requests do not count. Between releases, the canary's Service of a Rollout
+        selects stable."""
         self._before: dict[str, _Sent] = {}
         self._latest: dict[str, _Sent] = {}
         self._before_at: dict[str, float] = {}
@@ -231,7 +243,8 @@ class GatewayIntervals:
         self._measured: object = None
         self._has_counted_stable = False
         self._podless: dict[str, int | None] = {}
-        """By gateway: the result of ``find_podless`` for the last interval, and below for this one."""
+        """By gateway: the result of ``find_podless`` for the last interval. ``_new_podless`` has that for the present
+        one."""
         self._new_podless: dict[str, int | None] = {}
         self._serving_since: float | None = None
         self._canary_keys: set[Service] = set()
@@ -239,7 +252,7 @@ class GatewayIntervals:
 
     @property
     def has_counted_canary(self) -> bool:
-        """Since the last reset."""
+        """Whether the gateways have counted a request of the canary since the last reset."""
         return self._serving_since is not None
 
     @property
@@ -269,7 +282,8 @@ class GatewayIntervals:
         return [counters for counters in self._count_stable(canary) if counters.requests]
 
     def list_merged(self, canary: Canary) -> list[RequestCounters]:
-        """The same for the rules whose backends Envoy Gateway counts together. A route can have other services."""
+        """What each gateway has sent since its start to the rules whose backends Envoy Gateway counts together. Rules
+        with other backends are left out, because a route can have other services."""
         own = canary.services | controller_of(canary).stable_services(canary)
         rules = [
             ("", name_envoy_rule(route, rule))
@@ -281,7 +295,7 @@ class GatewayIntervals:
         return [counters[rule] for counters in by_gateway for rule in rules if rule in counters]
 
     def explain_absence(self, canary: Canary) -> str:
-        """Why there are no sources."""
+        """Says why no gateway counts the versions apart, for a canary for which ``find_sources`` finds nothing."""
         if self.subsets is not None and self.subsets.canary == self.subsets.stable:
             return "with subsets, the gateways need a new value of the pod label version in each release of a Rollout"
         if self.namesake:
@@ -301,7 +315,10 @@ class GatewayIntervals:
         *,
         has_lost_pod: bool,
     ) -> GatewayInterval | None:
-        """None until the gateways have sent requests to stable, and while none that serves the canary can be read."""
+        """Returns what the gateways have sent to both versions in the present interval.
+
+        Returns None until they have sent requests to stable, and while none that serves the canary can be read.
+        """
         keys = self._sort_keys(canary)
         self._canary_keys = keys[CANARY]
         rules = _name_after_routes(canary.services, self.routes)
@@ -310,11 +327,13 @@ class GatewayIntervals:
             self._canary_rules = rules
             self._before = {}
             self._before_at = {}
+
         self._measured = self._gateways.counters
         by_pod = self._gateways.counters_for(canary)
         read_at = {pod: self._gateways.read_at.get(pod, now) for pod in by_pod}
         self._latest_at = {pod: at for pod, at in read_at.items() if at >= self.not_before}
         self._latest = {pod: [_add(by_pod[pod], names) for names in keys] for pod in self._latest_at}
+
         self._new_podless = {}
         by_gateway = [self._measure_one(pod) for pod in self._latest]
         new, old = (add_up(sent[side] for sent in by_gateway) for side in (CANARY, STABLE))
@@ -324,6 +343,7 @@ class GatewayIntervals:
         self._has_counted_stable |= old.requests > 0 or NO_POD in self._new_podless.values()
         if not self._has_counted_stable or not any(one[STABLE].requests for one in self._latest.values()):
             return None
+
         if self.coverage.has_stable_rule:
             old = as_bypassed(old)
         since = now if self._serving_since is None else self._serving_since
@@ -450,7 +470,8 @@ def _name_traefik_service(*parts: str) -> str:
 
 
 def name_envoy_rule(route: Route, rule: Rule) -> str:
-    """What follows the first dot of a route's name is part of the metric's name, which has only underscores."""
+    """Returns Envoy Gateway's name for a rule of a route. What follows the first dot of a route's name is part of the
+    metric's name, which has only underscores."""
     first, dot, rest = route.ref.name.partition(".")
     name = first + dot + re.sub(r"\W", "_", rest)
     return f"{route.ref.kind.lower()}/{route.ref.namespace}/{name}/rule/{rule.index}"

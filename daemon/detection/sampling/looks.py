@@ -13,6 +13,7 @@ def look_at_pods(reader: PodReader) -> Look:
     read = reader.last_round
     has_counted = any(counters.requests for counters in stable.history)
     works = SourceSight(Source.PODS, compares=bool(stable.answers))
+
     if read is not None and read.canary:
         mismatch = reader.describe_mismatch()
         if replaced := max((answer.sidecar_problem for answer in canary.answers.values()), default=""):
@@ -32,7 +33,8 @@ def look_at_pods(reader: PodReader) -> Look:
 
 
 def look_at_gateways(gateways: GatewayReader, canary: Canary, *, has_counted: bool, compares: bool) -> Look:
-    """The arguments are about the gateways that answer. One that fails matters only if no other counts the service."""
+    """Returns whether the gateways read the canary. The flags are about the gateways that answer. One that fails
+    matters only if no other counts the service."""
     answers = bool(gateways.counters_for(canary))
     problem = gateways.find_problem(canary)
     if answers and (has_counted or not problem):

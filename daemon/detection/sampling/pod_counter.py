@@ -16,26 +16,31 @@ from daemon.monitoring.request_metrics import families
 from daemon.util import errors
 
 _CALIBRATIONS = 5
+"""At most so many second reads find out whether a pod counts the reads of its metrics."""
 _CHEAP_SECONDS = 0.02
-"""A pod whose answer takes longer is calibrated once."""
+"""A pod whose answer takes longer than this is calibrated only once."""
 _DECREASE_SECONDS = 30.0
+"""Two decreases of a pod's counters within this time mean several processes."""
 _WORKERS_SECONDS = 600.0
-"""Two decreases in the first time mean several processes. The pod is then unreadable for the second time."""
+"""A pod with several processes counts as unreadable for this time."""
 _SURVEY_ROUNDS = 3
 _SURVEY_READS = 4
 _ROUNDING = 1e-5
 _RESTARTED = 0.5
 """A proxy whose counters keep more than this part has not restarted. It has removed unused series."""
 _STALLED_SECONDS = 2.0
+"""If a sidecar counts no request for this time, its application is asked. A sidecar does not know the requests in
+progress."""
 _UNANSWERED_SECONDS = 30.0
-"""A sidecar does not know the requests in progress. If it counts none for the first time, its application is asked.
-Without an answer, the next question waits for the second time."""
+"""After the application behind a sidecar has not answered, the next question waits for this time."""
 _MIN_NEW_FILES = 50
-"""Without a gauge, requests that hang show as connections. A pool of connections rarely grows by this many."""
+"""Without a gauge, so many new open files count as requests that hang. A pool of connections rarely grows by this
+many."""
 
 
 class PodCounter:
-    """``decreased_at`` is the time at which a counter of the pod last decreased. ``last`` is its last answer."""
+    """Counts the requests of users to one pod. ``decreased_at`` is the time at which a counter of the pod last
+    decreased. ``last`` is its last answer."""
 
     def __init__(self, metrics: PodMetrics, *, counts_reads: bool = True) -> None:
         """``counts_reads`` is false if another pod of this version has shown that it does not count them."""
@@ -44,7 +49,7 @@ class PodCounter:
         self._read_at = 0.0
         self._total = RequestCounters()
         self.counts_reads = counts_reads
-        """Until the counters are the same in two reads."""
+        """Whether the pod counts the reads of its metrics. It is true until the counters are the same in two reads."""
         self._calibrations = 0
         self._due_probes = 0.0
         self._missed_probes = 0.0
@@ -53,7 +58,7 @@ class PodCounter:
         self._crashes = 0
         self._ask_application_at = math.inf
         self._open_files = math.inf
-        """The fewest since a request of a user last completed."""
+        """The fewest open files since a request of a user last completed."""
         self._has_workers_until = -math.inf
         self.decreased_at = -math.inf
 
@@ -66,6 +71,7 @@ class PodCounter:
             self._crashes = pod.crashes
             self._has_workers_until = -math.inf
             self.decreased_at = -math.inf
+
         self._add(await self._ask(pod), pod, now)
         calibrations = _CALIBRATIONS if min(self.cost.answers) < _CHEAP_SECONDS else 1
         if calibrates and self._total.is_from_application and self.counts_reads and self._calibrations < calibrations:
@@ -73,6 +79,7 @@ class PodCounter:
             self._add(await self._ask(pod), pod, now)
         if pod.has_sidecar and len(pod.endpoints) > 1 and now >= self._ask_application_at:
             await self._ask_application(pod, now)
+
         if self.has_workers:
             raise errors.Rejected(
                 f"pod {pod.name}: its counters fall without a restart, as with {families.SEVERAL_WORKERS}; "
@@ -127,12 +134,14 @@ class PodCounter:
             self._total = counters.since(counters)
             self._ask_application_at = now + _STALLED_SECONDS
             return
+
         if _has_fallen(counters, last):
             if counters.is_from_application and (self.has_workers or now - self.decreased_at < _DECREASE_SECONDS):
                 self._has_workers_until = now + _WORKERS_SECONDS
             self.decreased_at = now
             if counters.is_from_application or counters.requests > _RESTARTED * last.requests:
                 return
+
         new = counters.since(last)
         if len(last.endpoints) >= MAX_ENDPOINTS:
             # An endpoint that the last answer has left out would bring all its earlier requests.
@@ -142,6 +151,7 @@ class PodCounter:
         if new.requests:
             self._open_files = counters.open_files
             self._ask_application_at = now + _STALLED_SECONDS
+
         is_kept = pod.has_sidecar and not counters.is_from_application and not new.requests
         total = add_up((self._total, new))
         self._total = dataclasses.replace(
@@ -186,8 +196,11 @@ class PodCounter:
         )
 
     def _count_probes(self, periods: tuple[float, ...], seconds: float, succeeded: float, failed: float) -> float:
-        """Each probe can come up to one period earlier or later than its average rate says. A success is taken for a
-        probe that can have come, and a failure only for one that must have come."""
+        """Returns how many of the new requests are taken for probes.
+
+        Each probe can come up to one period earlier or later than its average rate says. A success is taken for a probe
+        that can have come, and a failure only for one that must have come.
+        """
         due = self._due_probes + sum(seconds / one for one in periods)
         probes = max(0.0, min(math.floor(due) + len(periods), succeeded))
         if self._missed_probes < 1:
@@ -199,7 +212,8 @@ class PodCounter:
 
 
 def _has_fallen(counters: RequestCounters, before: RequestCounters) -> bool:
-    """Workers that take turns have the same numbers of requests, but not the same sums of durations."""
+    """Whether a counter, or the sum of the durations, has fallen. Workers that take turns have the same numbers of
+    requests, but not the same sums of durations."""
     is_timed = counters.is_from_application and bool(counters.buckets)
     return counters.is_below(before) or (is_timed and counters.duration < before.duration * (1 - _ROUNDING))
 

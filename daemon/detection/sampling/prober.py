@@ -18,9 +18,10 @@ from daemon.model.measurements import DetectionLimits, MeasuredPod
 from daemon.model.probe import Probe, name_probes
 
 _CANARY_PODS = 3
-"""A fault of the version is in each of its pods. One pod stands for stable, so that the others are still read."""
+"""So many canary pods are probed, because a fault of the version is in each of its pods. One pod stands for stable, so
+that the others are still read."""
 _MAX_OPEN = 8
-"""Of each version, so that a slow pod gets no queue."""
+"""The most open probes of each version, so that a slow pod gets no queue."""
 
 
 class ProbeOrder(NamedTuple):
@@ -30,7 +31,7 @@ class ProbeOrder(NamedTuple):
     probes: tuple[Probe, ...]
     limits: DetectionLimits
     has_pods: bool
-    """The canary has ready pods, and none of an earlier version."""
+    """Whether the canary has ready pods, and none of an earlier version."""
     is_after_strike: bool
     strike_seconds_left: float
     lookback: float
@@ -54,7 +55,8 @@ class _Version:
 
 
 class Prober:
-    """``find_order`` returns None while nothing may be probed."""
+    """Sends the probes of one release, and keeps their trial. ``find_order`` returns None while nothing may be
+    probed."""
 
     def __init__(
         self,
@@ -136,7 +138,8 @@ class Prober:
         task.add_done_callback(version.open.discard)
 
     async def _send(self, version: _Version, pod: MeasuredPod | None, probe: Probe) -> None:
-        """A version without a known ``pod`` counts as blocked, so that nobody waits for it."""
+        """Sends one probe, and adds its answer to the trial. A version without a known ``pod`` counts as blocked, so
+        that nobody waits for it."""
         answer = await self._client.probe(pod, probe) if pod is not None else None
         if self._trial is None:
             return

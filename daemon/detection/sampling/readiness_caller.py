@@ -19,17 +19,19 @@ from daemon.detection.sampling.version_reader import Activity, VersionReader
 from daemon.model.measurements import MeasuredPod
 
 _MAX_PODS = 5
-"""A fault of the version stops all of its pods, so a few are enough."""
+"""The most pods of a version that are called. A fault of the version stops all of its pods, so a few are enough."""
 _SILENT_PAUSE_SECONDS = 0.3
-"""Between two calls of a pod that owes an answer."""
+"""The shortest pause between two calls of a pod that owes an answer."""
 _PAUSE_PER_SECOND_OF_SILENCE = 0.1
-"""Each call stays in the queue of a busy pod, which also needs room for users."""
+"""The pause grows by this much with each second of silence. Each call stays in the queue of a busy pod, which also
+needs room for users."""
 _PAUSE_SECONDS = 0.9
-"""Between two calls of a pod that answers, and has no counters."""
+"""The shortest pause between two calls of a pod that answers, and has no counters."""
 _KUBELET_PAUSE_SECONDS = 10.0
-"""The default period of a probe."""
+"""The longest pause between two calls: the default period of a probe."""
 _PAUSE_PER_SECOND_OF_ANSWER = 20.0
-"""A readiness check can query a database, so the calls take at most a twentieth of the time."""
+"""The pause is at least so many times as long as the last answer took. A readiness check can query a database, so the
+calls take at most a twentieth of the time."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -58,10 +60,10 @@ class ReadinessCaller:
         self._canary = canary
         self._stable = stable
         self._processes: dict[tuple[str, int], _Process] = {}
-        """By the name of a pod and its crashes."""
+        """The called processes, by the name of a pod and its number of crashes."""
         self._stable_calls = 0
         self._known = Silences()
-        """What outlasts the single pods."""
+        """What outlasts the single pods: the last answer of stable, and the patience."""
         self._tasks: set[asyncio.Task[None]] = set()
 
     @property

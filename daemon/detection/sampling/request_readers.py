@@ -39,22 +39,26 @@ from daemon.util import errors
 _LIST_AGAIN_SECONDS = 60.0
 _LIST_AFTER_CHANGE_SECONDS = 1.0
 _LIST_MISSING_SECONDS = 5.0
-"""While a version has no pods, and no workload tells when this changes. The pause grows up to the next value."""
+"""The first pause between two lists while a version has no pods, and no workload tells when this changes. It grows up
+to ``_LIST_IDLE_SECONDS``."""
 _LIST_IDLE_SECONDS = 900.0
 _LIST_UNSETTLED_SECONDS = 1.5
+"""The pause between two lists after a canary pod has failed. A restart does not always change the workload."""
 _UNSETTLED_SECONDS = 30.0
-"""The pause after a canary pod has failed, and for how long. A restart does not always change the workload."""
+"""For so long after a canary pod has failed, the pods are listed every ``_LIST_UNSETTLED_SECONDS``."""
 _LISTED_PODS_PER_SECOND = 20.0
-"""Without a sign of a change, a large workload is listed less often."""
+"""Without a sign of a change, at most so many pods are listed per second, so a large workload is listed less often."""
 _LIST_AFTER_ERROR_SECONDS = 5.0
-"""Until then, the known pods are measured. The API server can be overloaded, and routes are more important."""
+"""The pause after a failed list, in which the known pods are measured. The API server can be overloaded, and routes are
+more important."""
 _LIST_STABLE_SECONDS = 30.0
-"""For stable, while neither a workload nor a canary pod changes."""
+"""The pause between two lists of stable, while neither a workload nor a canary pod changes."""
 _FRESH_SECONDS = 1.0
 """An interval ends no later than this after its last answer, however long that has waited for its turn."""
 _WAIT_SECONDS = 1.2
-_WAIT_BESIDE_GATEWAYS_SECONDS = 0.15
 """How long a measurement waits for the pods. Later answers are part of a later measurement."""
+_WAIT_BESIDE_GATEWAYS_SECONDS = 0.15
+"""How long a measurement waits for the pods if gateways are read too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -69,12 +73,13 @@ class Measurement:
     """The time of ``canary`` and ``stable``. Pods can be read less often than gateways, and are then missing in the
     measurements between."""
     pods_began_at: float = dataclasses.field(default=math.inf, compare=False)
+    """From when the pods have counted, in the time of the event loop. Infinite if they are missing."""
     gateways_began_at: float = dataclasses.field(default=math.inf, compare=False)
-    """From when each source has counted, in the time of the event loop. Infinite for a source that is missing."""
+    """From when the gateways have counted, in the time of the event loop. Infinite if they are missing."""
 
     @property
     def requests(self) -> tuple[float, float]:
-        """Of canary and stable, by the source that has counted more."""
+        """The requests of canary and stable, each by the source that has counted more."""
         canary = _count(self.canary)
         stable = _count(self.stable)
         if self.gateway is None:
@@ -118,27 +123,29 @@ class PodReader:
         self._coverage = Coverage()
         self._binds_callers = False
         self.has_detour = False
-        """That of ``TrafficSplit``."""
+        """Whether callers can avoid the weights through a Service that selects only stable, for
+        ``TrafficSplit.has_detour``."""
         self._is_grpc_declared = False
         self.trusts_gateways = True
-        """False while their counters can contain failures that another namespace causes."""
+        """Whether the counters of the gateways count. False while they can contain failures that another namespace
+        causes."""
         self._canary = VersionReader(metrics)
         self._stable = VersionReader(metrics)
         self.share = read_cost.ACTING_SHARE
-        """Of the time of each pod, which its answers can take."""
+        """The share of each pod's time that its answers can take."""
         self.list_seconds = math.inf
         """The pause between two lists of the pods, if their states must be fresh."""
         self.follows_service = False
-        """Stable is read without a canary pod too, for the comparison of the service with its past."""
+        """Whether stable is read without a canary pod too, for the comparison of the service with its past."""
         self.last_round: _Round | None = None
         self.has_listed = False
-        """Until then, ``pods`` says nothing."""
+        """Whether the pods have been listed once. Until then, ``pods`` says nothing."""
         self._began = self._pods_began = 0.0
         self._read_at = -math.inf
         self._cost = 0.0
         self._reading: asyncio.Task[None] | None = None
         self._round: _Round | None = None
-        """The latest one, until it is part of a measurement."""
+        """The latest round, until it is part of a measurement."""
         self._measured_round: _Round | None = None
         self._not_before = -math.inf
         self._are_pods_comparable = False
@@ -157,12 +164,12 @@ class PodReader:
 
     @property
     def pods(self) -> tuple[tuple[MeasuredPod, ...], tuple[MeasuredPod, ...]]:
-        """Of canary and stable, including those that are not ready."""
+        """The pods of canary and stable, including those that are not ready."""
         return self._canary.pods, self._stable.pods
 
     @property
     def are_pods_outdated(self) -> bool:
-        """Whether their last list has failed, or hangs."""
+        """Whether the last list of the pods has failed, or hangs."""
         waited = asyncio.get_running_loop().time() - self._listed_at
         is_listing = self._listing is not None and not self._listing.done()
         return self._list_failed or (is_listing and waited > _LIST_AFTER_ERROR_SECONDS)
@@ -174,17 +181,18 @@ class PodReader:
 
     @property
     def versions(self) -> tuple[VersionReader, VersionReader]:
-        """Canary and stable."""
+        """The readers of canary and stable."""
         return self._canary, self._stable
 
     @property
     def uses_gateways(self) -> bool:
-        """Whether the last measurement has compared their counters."""
+        """Whether the last measurement has compared the counters of gateways."""
         return self._uses_gateways
 
     @property
     def is_weight_binding(self) -> bool:
-        """Only a sidecar tells which requests come from other sidecars."""
+        """Whether the weights bind every caller, and stable is read at Istio's sidecars. Only a sidecar tells which
+        requests come from other sidecars."""
         return self._binds_callers and _sources(self._stable.counters.values()) == {ISTIO.counter}
 
     @property
@@ -192,7 +200,7 @@ class PodReader:
         return self._gateways
 
     def follow_routes(self, store: Store, canary: Canary) -> None:
-        """The routes tell under which names the gateways count, and whether their counters can be trusted."""
+        """Reads from the routes under which names the gateways count, and whether their counters can be trusted."""
         if self._gateways is not None:
             self.trusts_gateways = not has_foreign_routes(store, canary)
             routes = self._gateways.routes = find_counted_routes(store, canary)
@@ -204,7 +212,8 @@ class PodReader:
             self._follow_neighbours(store, canary)
 
     def _follow_neighbours(self, store: Store, canary: Canary) -> None:
-        """Reads more than the canary's own objects, so it is only for those whose state must be fresh."""
+        """Finds out what other routes and Services mean for the counters. It reads more than the canary's own objects,
+        so it is only for canaries whose state must be fresh."""
         backends = canary.backends
         both = backends.of_both_versions
         routes = [one for one in store.routes_to(both) if has_consent(one, both, store.grants)]
@@ -220,7 +229,7 @@ class PodReader:
         return "" if self._uses_gateways else next(iter(self._canary.unreadable.values()), "")
 
     def begin_traffic(self) -> None:
-        """Users reach the canary from now on. Its warm-up begins, and earlier requests do not count."""
+        """Notes that users reach the canary from now on. Its warm-up begins, and earlier requests do not count."""
         self._canary.serving_since = {}
         self._canary.counters = {}
         self._stable.counters = {}
@@ -231,7 +240,7 @@ class PodReader:
             self._gateways.reset()
 
     def ignore_reads_before(self, at: float) -> None:
-        """No interval begins with a read that began earlier, also if its answer is still to come."""
+        """Lets no interval begin with a read that began before ``at``, also if its answer is still to come."""
         self._not_before = at
         if self._gateways is not None:
             self._gateways.not_before = at
@@ -255,7 +264,7 @@ class PodReader:
         return self.describe_mismatch()
 
     def describe_mismatch(self) -> str:
-        """Empty unless the pods of the versions have no counter in common."""
+        """Names the metrics of both versions if their pods have no counter in common. Empty otherwise."""
         canary, stable = (sorted(_sources(version.counters.values())) for version in (self._canary, self._stable))
         if canary and stable and not set(canary) & set(stable):
             return f"different metrics: {', '.join(canary)} on canary, {', '.join(stable)} on stable"
@@ -268,7 +277,7 @@ class PodReader:
 
     @property
     def pause(self) -> float:
-        """The seconds between two reads of the pods that their cost demands."""
+        """The seconds between two reads of the pods that the cost of their answers demands."""
         return read_cost.pause_after(self._cost, self.share)
 
     @property
@@ -297,10 +306,12 @@ class PodReader:
         takes_turns: bool = False,
         is_silence_near: bool = False,
     ) -> Measurement | None:
-        """``workloads`` run the pods of canary and stable. None if there is nothing to compare yet.
+        """Returns what both versions have served since the last measurement, or None if there is nothing to compare
+        yet.
 
-        It reads ``max_pods`` of each version, unless ``stable_pods`` is given. With 0, it takes only the answers that
-        have arrived. With ``takes_turns``, later calls read the other pods of the canary.
+        ``workloads`` run the pods of canary and stable. It reads ``max_pods`` of each version, unless ``stable_pods``
+        is given. With 0, it takes only the answers that have arrived. With ``takes_turns``, later calls read the other
+        pods of the canary.
 
         Raises ExternalError if the pods could not be listed. The interval goes on with the known pods.
         """
@@ -317,10 +328,12 @@ class PodReader:
         answered_at = max((source.ended_at for source in (read, self._gateways) if source is not None), default=now)
         if answered_at > self._began:
             now = min(now, answered_at + _FRESH_SECONDS)
+
         pods = self._compare_pods(read) if read is not None else ([], [])
         gateway = self._measure_gateways(canary, now)
         if gateway is None and read is None and self._began and self._are_pods_comparable:
             return None
+
         pod_seconds = read.at - self._pods_began if read is not None and all(pods) else None
         seconds = pod_seconds if gateway is None and pod_seconds else now - self._began
         found = Measurement(
@@ -332,6 +345,7 @@ class PodReader:
             pods_began_at=self._pods_began if all(pods) else math.inf,
             gateways_began_at=self._gateways.began_at if self._gateways and gateway else math.inf,
         )
+
         is_known = bool(self._began) and (gateway is not None or all(pods))
         is_enough = sample_time.ends_interval(*found.requests, found.seconds, is_silence_near=is_silence_near)
         goes_on = is_known and not is_enough
@@ -339,6 +353,7 @@ class PodReader:
             self._keep_counters(read, goes_on=goes_on and all(pods))
         if goes_on:
             return None
+
         if self._gateways is not None:
             self._gateways.begin()
         self._began = now
@@ -352,12 +367,14 @@ class PodReader:
             self._keep_counters(self._round, goes_on=False)
 
     def _mark_unclear(self, canary: Canary, found: Measurement) -> Measurement:
-        """A source that would not show exceptions, or the errors of gRPC calls, is no evidence of health."""
+        """Marks the canary's requests as unclear at each source that would not show exceptions, or the errors of gRPC
+        calls. Such a source is no evidence of health."""
         marked = (
             dataclasses.replace(pod, counters=as_unclear(pod.counters)) if pod.counters.hides_exceptions else pod
             for pod in found.canary
         )
         found = dataclasses.replace(found, canary=tuple(marked))
+
         sent = found.gateway
         if not (self._is_grpc_declared or self._coverage.hides_grpc_status or (sent and sent.stable.unclear)):
             return found
@@ -374,7 +391,8 @@ class PodReader:
         return dataclasses.replace(found, canary=tuple(map(mark, found.canary)), gateway=sent)
 
     def _mark_bypassed(self, canary: Canary, stable: list[PodInterval]) -> tuple[PodInterval, ...]:
-        """Requests that can have gone round the weights do not show how many the canary must get."""
+        """Marks the requests of stable as bypassed if they can have gone around the weights. Such requests do not show
+        how many the canary must get."""
         can_bypass = self._coverage.has_stable_rule
         if self._coverage.is_only_at_gateways and not can_bypass:
             has_gateway = self._gateways is not None and bool(self._gateways.find_sources(canary))
@@ -454,6 +472,7 @@ class PodReader:
             versions += (canary.resource_version,)  # the status of a Rollout changes with its pods
         if versions != self._listed_for:
             self._changed_at = now
+
         if self._listing is None and now - self._listed_at >= self._list_pause(now, workloads):
             has_changed = versions != self._listed_for or self._list_failed
             is_first = self._listed_at == -math.inf
@@ -465,6 +484,7 @@ class PodReader:
             )
             if not self._canary.pods:
                 await asyncio.wait([self._listing], timeout=None if is_first else self._patience)
+
         if self._listing is not None and self._listing.done():
             listing = self._listing
             self._listing = None
@@ -497,6 +517,7 @@ class PodReader:
         has_changed: bool,
     ) -> None:
         new = await pods.find_pods(canary, workloads[0], stable=False)
+
         # The workload of stable tells when its readiness changes. Its crashes matter when the canary has some, too.
         now = asyncio.get_running_loop().time()
         has_trouble = bool(self._stable.unreadable) or any(pod.crashes or not pod.is_ready for pod in new)
@@ -507,6 +528,7 @@ class PodReader:
             self._stable.set_pods(await pods.find_pods(canary, workloads[1], stable=True))
             self._stable_listed_at = now
             self.listed_stable = workloads[1]
+
         if not canary.is_under_analysis:
             # Between releases, both lists of a Rollout have the same pods.
             stable = {pod.name for pod in self._stable.pods}

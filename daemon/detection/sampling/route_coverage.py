@@ -13,16 +13,18 @@ _NGINX_PROTOCOL = "nginx.ingress.kubernetes.io/backend-protocol"
 
 
 class Coverage(NamedTuple):
+    """Which requests the weights of a canary's routes cover, and what their counters hide."""
+
     has_stable_rule: bool = False
-    """A rule sends its requests only to stable, whatever the weight."""
+    """Whether a rule sends its requests only to stable, whatever the weight."""
     is_only_at_gateways: bool = False
-    """Callers in the cluster reach only stable."""
+    """Whether the weights apply only at gateways, so that callers in the cluster reach only stable."""
     hides_grpc_status: bool = False
-    """ingress-nginx counts each gRPC call with the status 200."""
+    """Whether ingress-nginx passes gRPC calls, each of which it counts with the status 200."""
 
 
 def find_coverage(routes: Sequence[Route], backends: CanaryBackends) -> Coverage:
-    """``routes`` lead to one of the versions."""
+    """Returns the coverage of ``routes``, each of which leads to one of the versions."""
     stable = {one.key for one in backends.stable}
     rules = (one.rules[index] for one in routes if not one.splits_by_alternative for index in one.find_rules(stable))
     roles = ({role_of_entry(entry, backends) for entry in rule.backends} for rule in rules)

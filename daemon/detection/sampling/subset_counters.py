@@ -14,20 +14,21 @@ from daemon.model.weights import FULL_PERCENT
 from daemon.monitoring.request_metrics.description import is_rollout
 
 CANARY, STABLE, NO_POD = range(3)
-"""Who got a request. The last one: its subset had no healthy pod."""
+"""The indexes for who got a request. ``NO_POD`` means that its subset had no healthy pod."""
 _REVISION_LABELS = ("service.istio.io/canonical-revision", "app.kubernetes.io/version", "version")
 _WORKLOAD_LABEL = "service.istio.io/workload-name"
 
 
 class Subsets(NamedTuple):
-    """``canary`` and ``stable`` are workloads. If they are equal, the canary's ``revision`` decides."""
+    """What tells the versions behind the same Services apart. ``canary`` and ``stable`` are workloads. If they are
+    equal, the canary's ``revision`` decides."""
 
     services: frozenset[Service]
     canary: str
     stable: str
     revision: str
     has_others: bool
-    """Routes lead to further subsets, which can lack pods too."""
+    """Whether routes lead to further subsets, which can lack pods too."""
 
     def sort(self, keys: Iterable[Service]) -> list[set[Service]]:
         """The keys SERVICE/WORKLOAD/REVISION, by who got their requests."""
@@ -47,7 +48,8 @@ class Subsets(NamedTuple):
 
 
 def find_subsets(canary: Canary, workloads: Sequence[Workload | None], routes: Iterable[Route]) -> Subsets | None:
-    """``workloads`` of canary and stable. None without subsets, or if a workload is unknown."""
+    """Returns the subsets of a canary, or None without subsets or if a workload is unknown. ``workloads`` are those of
+    canary and stable."""
     backends = canary.backends
     names = (canary.ref.name,) * 2 if is_rollout(canary) else (canary.workload, canary.stable_workload)
     if not backends.mixed_services or not all(names):

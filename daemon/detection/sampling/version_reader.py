@@ -15,8 +15,9 @@ from daemon.monitoring.request_metrics.families import ISTIO
 from daemon.util import errors
 
 _SLOW_SECONDS = 0.5
+"""A pod whose read takes longer than this to fail is not read for a while, because reads of other pods wait for it."""
 _SLOW_PAUSE_SECONDS = 10.0
-"""A pod that fails this slowly is not read for a while, because reads of other pods wait for it."""
+"""How long a pod is not read after it has failed slowly."""
 _MAX_LOST = 0.25
 _OVERDUE_SECONDS = 0.5
 """A read that takes longer can be that of a stuck pod."""
@@ -29,7 +30,7 @@ class Activity(enum.Enum):
 
     WORKS = enum.auto()
     IDLE = enum.auto()
-    """It has completed no request. Its metrics can have a thread of their own."""
+    """The pod has completed no request. Its metrics can have a thread of their own."""
     UNKNOWN = enum.auto()
 
 
@@ -44,7 +45,7 @@ class PodReads:
     application: ApplicationReader | None = None
     is_under_way: bool = False
     has_new_requests: bool = False
-    """In its last answer."""
+    """Whether the last answer of the pod had new requests."""
 
 
 class VersionReader:
@@ -68,7 +69,7 @@ class VersionReader:
 
     @property
     def ready(self) -> list[MeasuredPod]:
-        """Other pods get only probes."""
+        """The ready pods. The others get only probes."""
         return [pod for pod in self.pods if pod.is_ready]
 
     @property
@@ -99,7 +100,8 @@ class VersionReader:
 
     @property
     def _counts_reads(self) -> bool:
-        """Finding it out takes further reads, and the pods of a version behave alike."""
+        """Whether the pods of this version count the reads of their metrics. Finding it out takes further reads, and
+        the pods of a version behave alike."""
         return all(reads.counter.counts_reads for reads in self.reads.values())
 
     def find_activity(self, name: str, now: float) -> Activity:
@@ -145,6 +147,7 @@ class VersionReader:
             pause = read_cost.pause_after(cost, share) if cost > paid or reads.error is not None else 0.0
             if now >= max(reads.read_at + pause, reads.paused_until):
                 due.append((pod, reads))
+
         calibrated = next((reads for _, reads in due if calibrates and reads.error is None), None)
         answers = await asyncio.gather(
             *(metered(self._read_pod, pod, reads, share, calibrates=reads is calibrated) for pod, reads in due)
@@ -152,18 +155,20 @@ class VersionReader:
         counts_reads = self._counts_reads
         for _, reads in due:
             reads.counter.counts_reads &= counts_reads
+
         self._forget_probed()
         read = ((pod.name, answer) for (pod, _), answer in zip(due, answers, strict=True))
         return {name: answer for name, answer in read if answer is not None and name not in self.probed}
 
     def _forget_probed(self) -> None:
-        """Their next read begins a new count."""
+        """Drops the counters of the pods that get probes, so that their next read begins a new count."""
         for name in self.probed:
             self.reads.pop(name, None)
             self.counters.pop(name, None)
 
     def _choose(self, max_pods: int, now: float, *, takes_turns: bool) -> list[MeasuredPod]:
-        """An interval needs two reads of a pod. So those whose turn begins are read beside those whose turn ends."""
+        """Returns the pods whose turn it is. An interval needs two reads of a pod, so those whose turn begins are read
+        beside those whose turn ends."""
         ready = [pod for pod in self.ready if pod.name not in self.probed]
         first = joining = 0
         self._turned_at = min(self._turned_at, now)
@@ -199,16 +204,19 @@ class VersionReader:
             return None
         finally:
             reads.is_under_way = False
+
         reads.error = None
         reads.has_new_requests = before is None or (reads.counter.last or before).requests > before.requests
         self.failed_at = max(self.failed_at, reads.counter.decreased_at)
+
         if not pod.has_sidecar or counters.is_from_application or not (reads.counter.last or counters).requests:
             return counters
         reads.application = reads.application or ApplicationReader(self._metrics)
         return dataclasses.replace(counters, endpoints=await reads.application.read(pod, share / 2))
 
     def stand_in_for_sidecars(self, read: dict[str, RequestCounters]) -> dict[str, RequestCounters]:
-        """Istio has no series for a pod that no request has reached. Its application then shows that it is silent."""
+        """Gives the counters of an application the source of its Istio sidecar. Istio has no series for a pod that no
+        request has reached, and its application then shows that it is silent."""
         with_sidecar = {pod.name for pod in self.pods if pod.has_sidecar}
         return read | {
             name: dataclasses.replace(one, source=ISTIO.counter, buckets=(), duration=0.0)

@@ -19,7 +19,8 @@ from daemon.traffic.ownership import has_consent
 
 
 class WholeService(NamedTuple):
-    """``services`` select the pods of the newest revision. ``routes`` lead to them, and have the owner's consent."""
+    """How requests reach a service. ``services`` select the pods of the newest revision. ``routes`` lead to them, and
+    have the owner's consent."""
 
     services: frozenset[Service]
     routes: tuple[Route, ...] = ()
@@ -27,7 +28,8 @@ class WholeService(NamedTuple):
 
 
 def find_whole_service(store: Store, canary: Canary) -> WholeService:
-    """A Rollout without a router names no Service, and the active one of blue-green selects a revision."""
+    """Finds the Services that select the canary's pods, and their routes. A Rollout without a router names no Service,
+    and the active one of blue-green selects a revision."""
     namespace = canary.workload_namespace
     workload = store.workload(canary)
     labels = dict(workload.labels) if workload else {}
@@ -43,7 +45,8 @@ def find_whole_service(store: Store, canary: Canary) -> WholeService:
 
 
 def count_whole_service(store: Store, canary: Canary, gateways: GatewayReader) -> dict[str, RequestCounters]:
-    """By gateway pod. Empty if another namespace can add failures to these counters (invariant 11)."""
+    """Returns the requests to both versions together, by gateway pod. Empty if another namespace can add failures to
+    these counters (invariant 11)."""
     whole = find_whole_service(store, canary)
     if whole.has_foreign_routes or has_foreign_routes(store, canary):
         return {}
@@ -62,7 +65,8 @@ def count_whole_service(store: Store, canary: Canary, gateways: GatewayReader) -
 
 
 def _name_own_rules(routes: Iterable[Route], services: frozenset[Service]) -> set[Service]:
-    """By default, Envoy Gateway has one counter for all backends of a rule. It counts if they are all ``services``."""
+    """Returns the names of the rules whose backends are all ``services``. By default, Envoy Gateway has one counter for
+    all backends of a rule."""
     return {
         ("", name_envoy_rule(route, rule))
         for route in routes
