@@ -23,7 +23,7 @@ _MAX_MARGINS = 20
 
 @dataclasses.dataclass(slots=True)
 class Followed:
-    """Decisions depend only on ``state`` and ``freshness``."""
+    """The readers and the state of one followed release. Decisions depend only on ``state`` and ``freshness``."""
 
     release: str
     sampler: Sampler
@@ -32,15 +32,16 @@ class Followed:
     caller: ReadinessCaller = dataclasses.field(kw_only=True)
     prober: Prober = dataclasses.field(kw_only=True)
     after_rollback: Watch = dataclasses.field(default_factory=Watch, kw_only=True)
-    """It belongs to the service, so the next release takes it over."""
+    """The bake after a rollback. It belongs to the service, so the next release takes it over."""
     freshness: Freshness = dataclasses.field(default_factory=Freshness)
     margins: dict[tuple[float, float], NoDifference] = dataclasses.field(default_factory=dict)
     """Evidence of no difference, by weight and margin."""
     totals: tuple[RequestCounters, RequestCounters] = (NO_COUNTERS, NO_COUNTERS)
     decides: bool = False
-    """The detection acts on the canary, or a check waits for its measurement."""
+    """Whether the detection acts on the canary, or a check waits for its measurement."""
     is_watched: bool = False
-    """The detection acts on the canary, and it has traffic, is held or is probed. Its pods' states must be fresh."""
+    """Whether the detection acts on the canary, and that has traffic, is held or is probed. The states of its pods must
+    then be fresh."""
     step_seconds: float = math.inf
     """After this time at its present weight, a Rollout goes on without asking."""
     reported: CanaryVerdict | None = None
@@ -63,7 +64,8 @@ class Followed:
 
     @property
     def is_between_releases(self) -> bool:
-        """Only its past is measured. The service after a rollback is still a part of that release."""
+        """Whether the service has no release, so that only its past is measured. The time after a rollback is still a
+        part of that release."""
         awaits_recovery = self.state.has_outage(OutagePhase.ROLLED_BACK)
         return self.state.stage is Stage.IDLE and not (self.state.memory.baselines or awaits_recovery)
 
@@ -88,7 +90,7 @@ class Followed:
             self.caller.forget()
 
     def list_progress(self, interval: float) -> tuple[SourceProgress, ...]:
-        """Empty while the canary has no requests to read."""
+        """Returns the progress of the reads of each source. It is empty while the canary has no requests to read."""
         if not self.state.memory.has_traffic:
             return ()
         return self.sampler.list_progress(interval, is_by_gateway=self.is_by_gateway)
@@ -128,13 +130,14 @@ class Followed:
         return Role.STARTING if needs_baseline else Role.WAITING
 
     def find_margin(self, weight: float, margin: float) -> NoDifference:
-        """The evidence is collected from the first call on."""
+        """Returns the evidence of no difference for this weight and margin. It is collected from the first call on."""
         if (weight, margin) not in self.margins and len(self.margins) >= _MAX_MARGINS:
             del self.margins[next(iter(self.margins))]
         return self.margins.setdefault((weight, margin), NoDifference())
 
     def count(self, sample: Sample) -> None:
-        """For the charts and for the checks. ``state`` has the sample already."""
+        """Adds a sample to the totals for the charts, and to the evidence for the checks. ``state`` has the sample
+        already."""
         if sample.interval is not None:
             self._count_interval(sample.interval)
         elif self.state.stage in {Stage.PROMOTION, Stage.BAKE}:
@@ -163,7 +166,8 @@ class Followed:
 
 
 def _add_to_total(total: RequestCounters, pods: Iterable[PodInterval], sent: RequestCounters | None) -> RequestCounters:
-    """``sent`` replaces the counters of the pods, except for the endpoints."""
+    """Adds the counters of ``pods`` to ``total``. What a gateway has ``sent`` replaces them, except for the
+    endpoints."""
     served = add_up(pod.counters for pod in pods)
     total = add_up((total, served if sent is None else dataclasses.replace(sent, endpoints=served.endpoints)))
     return dataclasses.replace(total, endpoints=limit_endpoints(total.endpoints))

@@ -11,7 +11,8 @@ from daemon.model.canary import CanaryRef
 
 
 class Neighborhood:
-    """It keeps only the services with an outage and the releases that are held, so a calm cluster costs nothing."""
+    """Tracks the services with an outage, and the releases that are held for them. It keeps nothing else, so a calm
+    cluster costs nothing."""
 
     def __init__(self, followed: Mapping[CanaryRef, Followed]) -> None:
         self._followed = followed
@@ -21,7 +22,11 @@ class Neighborhood:
     def note(
         self, ref: CanaryRef, followed: Followed, at: datetime.datetime, has_open_page: Callable[[], bool]
     ) -> None:
-        """Called after each verdict. A page has named the cause of an outage already, so no neighbor is blamed."""
+        """Records, after each verdict, whether the service has an outage and whether its release is held for a
+        neighbor.
+
+        An open page has named the cause of an outage already, so no neighbor is blamed for it.
+        """
         self.forget(ref)
         if (report := report_outage(followed.state, at)) is not None:
             self._reports[ref] = report._replace(is_own=report.is_own or has_open_page())
@@ -34,7 +39,8 @@ class Neighborhood:
         self._held_for.pop(ref, None)
 
     def describe(self, ref: CanaryRef) -> neighbors.Neighbors:
-        """A namespace affects only itself (invariant 11)."""
+        """Returns the outages of the other services in the canary's namespace. A namespace affects only itself
+        (invariant 11)."""
         others = (other for other in self._reports if other.namespace == ref.namespace and other != ref)
         reports = {other.name: self._reports[other] for other in others}
         return neighbors.Neighbors(reports, functools.partial(self._name_held, ref.namespace))

@@ -30,7 +30,7 @@ class PodMetrics(Protocol):
 
 class CallResult(enum.Enum):
     ANSWERED = enum.auto()
-    """With any status."""
+    """The pod has answered, with any status."""
     REFUSED = enum.auto()
     """The connection was refused or closed."""
     NO_ANSWER = enum.auto()
@@ -41,9 +41,11 @@ class PodCalls(Protocol):
     """Sends one request to a pod."""
 
     async def call(self, url: str, note_accepted: Callable[[], None]) -> CallResult:
-        """Calls ``note_accepted`` as soon as the pod has accepted a new connection."""
+        """Sends a request to ``url``, and returns how it ended. It calls ``note_accepted`` as soon as the pod has
+        accepted a new connection."""
         ...
 
     async def probe(self, pod: MeasuredPod, probe: Probe) -> RequestCounters | None:
-        """The answer, counted as one request. None if the probe has not reached the application."""
+        """Sends a probe, and returns its answer, counted as one request. Returns None if the probe has not reached the
+        application."""
         ...

@@ -11,13 +11,14 @@ from daemon.model.measurements import MeasuredPod
 from daemon.util import errors
 
 _MAX_PODS = 20
-"""A proxy that still has the old routes sends requests to all pods, so some of them are enough."""
+"""At most so many pods are read. A proxy that still has the old routes sends requests to all pods, so some of them are
+enough."""
 _MIN_LIST_SECONDS = 1.0
 """A list of pods that hangs delays the proof by no more than this, or than the count itself would."""
 
 
 class QuietPods:
-    """Reads the counters twice. It keeps nothing between two calls."""
+    """Counts the requests to a canary's pods by reading their counters twice. It keeps nothing between two calls."""
 
     def __init__(self, store: Store, pods: PodClient, metrics: PodMetrics) -> None:
         self._store = store
@@ -25,7 +26,8 @@ class QuietPods:
         self._metrics = metrics
 
     async def count_requests(self, canary: Canary, seconds: float) -> float | None:
-        """The requests in the next ``seconds``. ``None`` if none is counted, but a pod cannot be read (invariant 8)."""
+        """Returns the requests to the canary's pods in the next ``seconds``. Returns None if none is counted, but a pod
+        cannot be read (invariant 8)."""
         try:
             async with asyncio.timeout(max(seconds, _MIN_LIST_SECONDS)):
                 found = await self._pods.find_pods(canary, self._store.workload(canary), stable=False)

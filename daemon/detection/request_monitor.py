@@ -65,7 +65,8 @@ _AFTER_ERROR_SECONDS = 5.0
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class MonitorTiming:
-    """``interval`` in seconds between two measurements of a canary. ``cpu_share`` of one core is used at most."""
+    """The pace of the measurements. ``interval`` is the seconds between two measurements of a canary, and they use at
+    most ``cpu_share`` of one core."""
 
     interval: float = 0.33
     cpu_share: float = 0.65
@@ -73,7 +74,8 @@ class MonitorTiming:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class DetectionProfile:
-    """How the canaries of one profile are judged. ``acts``: also without the annotation ``pullback.dev/detection``."""
+    """How the canaries of one profile are judged. With ``acts``, the detection acts also without the annotation
+    ``pullback.dev/detection``."""
 
     limits: DetectionLimits
     acts: bool = False
@@ -97,7 +99,7 @@ class _Bake:
         return [add_lack_of_memory(sign, measured.state.pods) for sign in measured.state.signs]
 
     def finding(self, canary: Canary) -> RequestFinding | None:
-        """Harm that lasts."""
+        """Returns the first lasting harm of the promoted version, or None."""
         lasting = (sign for sign in self.signs(canary) if sign.level is Level.LASTING)
         return next((RequestFinding(sign.text, sign.is_latency, sign.rule) for sign in lasting), None)
 
@@ -179,7 +181,8 @@ class RequestMonitor:
         return measured if measured is not None and measured.is_analysed else None
 
     def verdict(self, canary: Canary) -> CanaryVerdict | None:
-        """None if this replica has not judged the revision, and after its analysis."""
+        """Returns the verdict on the canary. It is None if this replica has not judged the revision, and after its
+        analysis."""
         measured = self._find_analysed(canary)
         return measured.state.verdict if measured is not None and measured.state.judged_at is not None else None
 
@@ -194,13 +197,14 @@ class RequestMonitor:
         return measured.state.lost_share if measured is not None else 0.0
 
     def limits(self, canary: Canary) -> DetectionLimits:
-        """An undo takes back whatever the stable version has changed."""
+        """Returns the limits of the canary's profile, with its intended changes. An undo takes back whatever the stable
+        version has changed, so all its changes are intended."""
         limits = self.profile(canary).limits
         intended = ("*",) if is_undo(self._store, canary) else canary.intended_changes
         return dataclasses.replace(limits, intended_changes=intended) if intended else limits
 
     def reader(self, canary: Canary) -> PodReader | None:
-        """None if this replica does not compare the versions."""
+        """Returns the reader of the canary's pods, or None if this replica does not compare the versions."""
         measured = self._find_analysed(canary)
         return measured.sampler.reader if measured is not None else None
 
@@ -212,7 +216,7 @@ class RequestMonitor:
         return RequestFinding(verdict.evidence, verdict.is_latency, verdict.rule)
 
     def profile(self, canary: Canary) -> DetectionProfile:
-        """An unknown profile counts as the default."""
+        """Returns the detection profile of the canary. An unknown profile counts as the default."""
         return self._profiles.get(canary.profile) or self._profiles["default"]
 
     def acts_on(self, canary: Canary) -> bool:
@@ -295,7 +299,7 @@ class RequestMonitor:
     # -- measurements
 
     def enqueue(self, ref: CanaryRef) -> None:
-        """Called for each change of a canary. Its first requests and its last ready pod do not wait for a round."""
+        """Notes a change of a canary. Its first requests and the loss of its last ready pod do not wait for a round."""
         canary = self._store.canary(ref)
         if canary is None or (measured := self._find_analysed(canary)) is None:
             self._visits.note_change(ref)
@@ -325,7 +329,7 @@ class RequestMonitor:
 
     @contextlib.contextmanager
     def _contain_errors(self, ref: CanaryRef) -> Iterator[None]:
-        """One canary must not end the measurement of others (invariant 12)."""
+        """Reports an error of one canary, which must not end the measurement of others (invariant 12)."""
         try:
             yield
         except Exception as error:  # noqa: BLE001 - reported
@@ -333,7 +337,7 @@ class RequestMonitor:
             self._failed_at[ref] = asyncio.get_running_loop().time()
 
     async def run(self) -> None:
-        """Until cancelled. An unexpected error is reported, and measurements begin again."""
+        """Measures the canaries until cancelled. An unexpected error is reported, and measurements begin again."""
         while True:
             try:
                 async with asyncio.TaskGroup() as group:
@@ -352,12 +356,14 @@ class RequestMonitor:
             await self._burst.wait()
             now = asyncio.get_running_loop().time()
             wanted = {canary.ref: canary for canary in self._wanted()}
+
             self._asked_at = {ref: at for ref, at in self._asked_at.items() if now - at < _CHECK_MEMORY_SECONDS}
             self._failed_at = {ref: at for ref, at in self._failed_at.items() if now - at < _AFTER_ERROR_SECONDS}
             ended = ((ref, old) for ref, old in self._ended.items() if self._store.canary(ref) is not None)
             self._ended = {ref: old for ref, old in ended if now - old.sampled_at < _ENDED_SECONDS}
             for ref in self._measured.keys() - wanted.keys():
                 await self._forget(ref)
+
             for ref, measured in self._measured.items():
                 if measured.is_analysed and measured.freshness.is_outdated(now):
                     self._visits.note_change(ref)  # its pause can end before its turn
@@ -366,11 +372,12 @@ class RequestMonitor:
                 with self._contain_errors(canary.ref):
                     if canary.ref not in self._failed_at and not await self._follow(canary):
                         await self._forget(canary.ref)
+
             self._scheduler.count_crowd()
             await asyncio.sleep(_FIND_CANARIES_SECONDS)
 
     async def _follow(self, canary: Canary) -> bool:
-        """False if the canary needs no measurement."""
+        """Begins or updates the measurement of a canary. Returns False if the canary needs none."""
         if (stage := self._find_stage(canary)) is None:
             return False
         measured = self._find(canary)
@@ -396,18 +403,20 @@ class RequestMonitor:
         return is_new_analysis or has_new_role
 
     def _has_new_pods(self, canary: Canary, measured: Followed) -> bool:
-        """The baseline must end before the next sample, which can already have their harm."""
+        """Whether the canary has pods that its state does not know yet. The baseline must end before the next sample,
+        which can already have their harm."""
         first = measured.state.service.first_pod
         is_known = first is not None and first.template == read_template(self._store, canary)
         return not is_known and has_pods(self._store, canary, measured.sampler.reader)
 
     def _follows_service(self, canary: Canary) -> bool:
-        """After an overruled analysis, the next version needs the past of the service again."""
+        """Whether this replica compares the service with its past. After an overruled analysis, the next version needs
+        the past of the service again."""
         is_wanted = self.acts_on(canary) if canary.is_under_analysis else self._protects(canary)
         return self._leader.is_leading and is_wanted
 
     def _find_stage(self, canary: Canary) -> Stage | None:
-        """None if nothing is measured."""
+        """Returns the stage in which the canary is measured, or None if nothing is measured."""
         # After a hold at 0%, a canary without a controller waits for its weight.
         waits = canary.phase is CanaryPhase.AT_ZERO and bool(canary.advance_request or canary.current_hold)
         is_running = canary.is_under_analysis or (waits and self._find_analysed(canary) is not None)
@@ -429,13 +438,16 @@ class RequestMonitor:
         watch = rollback_watch.read_stored(self._store, canary, self._clock.now())
         earlier = self._measured.get(canary.ref)
         await self._forget(canary.ref)
+
         now = asyncio.get_running_loop().time()
         past = earlier.state if earlier else release.ReleaseState(measured=protection.read_measured(canary))
         state = release.resume(canary.release, stage, now=now, stored=stored, hold=canary.current_hold, earlier=past)
+
         reader = PodReader(self._pods, self._metrics, self._gateways, pod_states=self._pod_states)
         sampler = Sampler(self._store, reader, self._gateways)
         caller = ReadinessCaller(self._calls, *reader.versions)
         prober = Prober(self._calls, reader.versions, lambda: self._find_probe_order(canary.ref))
+
         measured = Followed(canary.release, sampler, state, self._leader.is_leading, caller=caller, prober=prober)
         measured.reported = None if stage is Stage.ANALYSIS else state.verdict
         # Until this replica has watched the service itself, the record knows more.
@@ -444,7 +456,7 @@ class RequestMonitor:
         return measured
 
     def _find_probe_order(self, ref: CanaryRef) -> ProbeOrder | None:
-        """Asked before each probe, so that none follows a rollback."""
+        """Returns what to probe now, or None. The prober asks before each probe, so that none follows a rollback."""
         canary = self._store.canary(ref)
         if canary is None or not canary.probes or (measured := self._find_analysed(canary)) is None:
             return None
@@ -501,9 +513,10 @@ class RequestMonitor:
         await measured.prober.stop()
 
     async def _measure(self, ref: CanaryRef, measured: Followed, order: Order) -> None:
-        """Raises ExternalError if the pods cannot be listed."""
+        """Takes one sample of a service, and judges it. Raises ExternalError if the pods cannot be listed."""
         if (canary := self._store.canary(ref)) is None:
             return
+
         if measured.is_analysed:
             measured.call_pods(canary)
             is_silence_near = measured.state.requests.silence.is_nearly_clear
@@ -511,6 +524,7 @@ class RequestMonitor:
         else:
             sample = await measured.sampler.read_service(canary, order, is_idle=measured.is_between_releases)
         measured.sampled_at = asyncio.get_running_loop().time()
+
         limits = self.profile(canary).limits if measured.is_analysed else self.limits(canary)
         if measured.is_between_releases:
             is_wanted = self._scheduler.has_release(ref.namespace)
@@ -518,6 +532,7 @@ class RequestMonitor:
         measured.state = release.add(measured.state, sample, limits, self._clock.now())
         self._neighborhood.pass_on(ref, measured, sample, self._clock.now())
         measured.count(sample)
+
         canary = self._store.canary(ref) or canary
         self._judge(canary, measured, measured.state.stage)
         if self._follows_service(canary):
@@ -547,6 +562,7 @@ class RequestMonitor:
         if stage is Stage.ANALYSIS:
             now = asyncio.get_running_loop().time()
             measured.judge_freshness(self._timing.interval, now, acts=self.acts_on(canary))
+
         if not was_failing and (finding := self.finding(canary)):
             self._observer.canary_found_worse(canary.ref, finding)
         self._report(canary, measured)
@@ -570,12 +586,14 @@ class RequestMonitor:
             silences=measured.caller.silences,
             probes=measured.prober.follow(),
         )
+
         if stage is Stage.ANALYSIS:
             if self._follows_service(canary):
                 situation = situation._replace(others=self._neighborhood.describe(canary.ref))
             return add_analysis(
                 situation, self._store, canary=canary, reader=measured.sampler.reader, state=measured.state
             )
+
         rollback = self._snapshots.active_rollback(canary, self._states.get(canary.ref))
         stable = self._store.stable_workload(canary)
         earlier_pods = count_earlier_pods(canary, stable)
@@ -583,7 +601,8 @@ class RequestMonitor:
         return add_promotion(situation, measured.sampler.reader, stable)
 
     def _report(self, canary: Canary, measured: Followed) -> None:
-        """For ``pullback status``, notices and the next leader, which read the record of the revision."""
+        """Has the verdict stored when that is due. ``pullback status``, notifications and the next leader read it from
+        the record of the revision."""
         now = asyncio.get_running_loop().time()
         verdict = measured.state.verdict
         last = measured.reported

@@ -51,12 +51,13 @@ def read_template(store: Store, canary: Canary) -> str:
 
 
 def is_undo(store: Store, canary: Canary) -> bool:
-    """``is_way_back`` ends with the analysis, and the record lasts through the bake."""
+    """Whether the release is an undo. ``is_way_back`` ends with the analysis, and the record lasts through the bake."""
     return canary.is_way_back if canary.is_under_analysis else is_recorded_undo(canary, store.revisions(canary.ref))
 
 
 def has_open_page(store: Store, canary: Canary, stage: Stage, at: datetime.datetime) -> bool:
-    """The counters show the harm for longer than its last pod runs, so the page counts until the next bake ends."""
+    """Whether a page for a failed bake of this service is still open. The counters show the harm for longer than its
+    last pod runs, so the page counts until the next bake ends."""
     replacing = "" if stage is Stage.IDLE else canary.revision
     return bake_failures.find_open(store.records(canary.ref), store.revisions(canary.ref), at, replacing) is not None
 
@@ -83,6 +84,7 @@ def add_analysis(
     can_stable_serve = stable is None or stable.can_serve
     hold = canary.current_hold
     has_capacity = _has_pods_for_strike(store, canary, state.memory.weight)
+
     return situation._replace(
         can_cut=can_return and can_stable_serve and has_capacity,
         keeps_weight=not has_capacity,
@@ -108,7 +110,8 @@ def _can_delay_pods(canary: Canary, now: datetime.datetime) -> bool:
 
 
 def _has_pods_for_strike(store: Store, canary: Canary, weight: float) -> bool:
-    """A strike that has begun has decided this already."""
+    """Whether stable has the pods to take the canary's requests in a strike. A strike that has begun has decided this
+    already."""
     if (hold := canary.current_hold) is not None and hold.cause is Cause.STRIKE:
         return not hold.keeps_weight
     stable = store.stable_workload(canary)
@@ -117,7 +120,8 @@ def _has_pods_for_strike(store: Store, canary: Canary, weight: float) -> bool:
 
 
 def add_promotion(situation: Situation, reader: PodReader, stable: Workload | None) -> Situation:
-    """In the bake, the pods of stable run the new version. A Rollout then has another ReplicaSet as stable."""
+    """Adds the pods of stable to the situation, because they run the new version in the bake. A Rollout then has
+    another ReplicaSet as stable."""
     listed, present = (workload and workload.selector for workload in (reader.listed_stable, stable))
     is_known = reader.has_listed and not reader.are_pods_outdated and listed == present
     return situation._replace(pods=observe_alone(reader.pods[1])) if is_known else situation

@@ -8,16 +8,17 @@ from daemon.model.canary import Canary, CanaryRef
 _UNCHANGED = 20
 """So many releases, and as many other canaries, are visited in turn without a change. Time alone ends a bake."""
 _MOST_PASSES = 15
-"""Between two visits of a release. Only a visit notices that its samples have stopped."""
+"""At most about so many passes lie between two visits of a release. Only a visit notices that its samples have
+stopped."""
 
 
 class Visits:
     def __init__(self) -> None:
         self._seen: dict[CanaryRef, Canary] = {}
-        """The one that has waited longest comes first."""
+        """Each canary as of its last visit. The one that has waited longest comes first."""
 
     def note_change(self, ref: CanaryRef) -> None:
-        """For its weight and its workloads, too."""
+        """Has the canary visited in the next pass. Call it for changes of its weight and its workloads, too."""
         self._seen.pop(ref, None)
 
     def choose(self, canaries: Mapping[CanaryRef, Canary]) -> list[Canary]:
