@@ -30,11 +30,12 @@ _LABEL_TEMPLATE = re.compile(r"\{\{-?\s*\$labels\.([a-zA-Z_]\w*)")
 _PERCENT_TEMPLATE = re.compile(r"\{\{(?P<value>[^}]*\$value[^}]*)\}\}\s*(?:%|percent\b)")
 _PLAIN_PATTERN = re.compile(r"[\w.-]+")
 _UNKNOWN_VERSIONS = frozenset({"", "unknown", "latest", *roles.WORDS})
-"""A role, such as ``canary``, stays the same in the next release."""
+"""Values of a version label that do not tie a rule to one version. A role, such as ``canary``, stays the same in the
+next release."""
 _OF_VMALERT = "datasourceType"
-"""Only vmalert shows this field of a rule."""
+"""The field of a rule that identifies vmalert. No other server shows it."""
 _MAX_THRESHOLD_RATIO = 2.0
-"""Between the thresholds of an alert and of a Canary for the same measurement."""
+"""The largest accepted ratio between the thresholds of an alert and of a Canary for the same measurement."""
 
 
 # -- reading
@@ -47,12 +48,12 @@ class AlertingRule:
     name: str
     query: str
     expression: Expression | None
-    """None if it is not valid PromQL. Then ``problem`` is set."""
+    """The parsed query. None if it is not valid PromQL, and then ``problem`` is set."""
     problem: str
     interval: float | None
-    """Evaluation interval of the group in seconds. None: the global interval of Prometheus."""
+    """The evaluation interval of the rule's group, in seconds. None if the global interval of Prometheus applies."""
     hold: float
-    """``for``, in seconds."""
+    """The ``for`` duration of the rule, in seconds."""
     labels: Mapping[str, str]
     annotations: Mapping[str, str]
     result_labels: Labels
@@ -68,7 +69,7 @@ class AlertingRule:
 
     @property
     def fixed_labels(self) -> dict[str, str]:
-        """Labels whose values do not depend on the expression."""
+        """The labels of the alert whose values do not depend on the expression."""
         fixed = {name: text for name, text in self.labels.items() if "{{" not in text}
         return {**fixed, "alertname": self.name}
 
@@ -89,7 +90,7 @@ class AlertingRule:
         return any(map(self.result_labels.has, references)) if references else bool(text)
 
     def has_variable_label(self, name: str) -> bool:
-        """Whether the value comes from the expression, so that it can distinguish canaries."""
+        """Whether the value of this label comes from the expression, so that it can distinguish canaries."""
         text = self.labels.get(name)
         return self.has_label(name) and (text is None or "{{" in text)
 
@@ -103,8 +104,9 @@ class Rules:
 
 
 def read_rules(documents: Sequence[Document]) -> Rules:
-    """Recording rules first, because alerting rules use their labels."""
+    """Reads the rules of all documents. Recording rules come first, because alerting rules use their labels."""
     raw_rules = [*_iterate_rules(document) for document in documents]
+
     recordings: dict[str, Expression] = {}
     recorded_labels: dict[str, Labels] = {}
     groups: dict[str, tuple[str, float | None]] = {}
@@ -120,6 +122,7 @@ def read_rules(documents: Sequence[Document]) -> Rules:
             recorded_labels[name] = labels if known is None else known.intersect(labels)
             recordings.setdefault(name, expression)
             groups.setdefault(name, (_locate_group(document, path), interval))
+
     alerts = [_read_alerting_rule(*one, recorded_labels) for one in raw_rules if "alert" in one[3]]
     return Rules(tuple(alerts), recordings, groups)
 
@@ -129,7 +132,7 @@ def _locate_group(document: Document, path: Path) -> str:
 
 
 def _iterate_rules(document: Document) -> Iterator[tuple[Document, Path, float | None, Mapping[str, Any]]]:
-    """Document, path, interval of the group, and body of each rule."""
+    """Yields each rule of the document as: document, path, interval of the group, and body."""
     prefix = ("spec",) if document.kind in RULE_KINDS else ()
     for group_index, group in list_mappings(mapping(at(document.data, *prefix)), "groups"):
         interval = duration_or_default(group["interval"], 60.0) if group.get("interval") else None
@@ -195,6 +198,7 @@ def examine_rules(
         if rule.expression is None:
             findings.append(_report_unread(rule))
             continue
+
         effect = ineffective.get(rule.locate())
         problems = [
             *([effect] if effect else _examine_correlation(rule, context)),
@@ -209,7 +213,10 @@ def examine_rules(
 
 
 def _report_unread(rule: AlertingRule) -> Finding:
-    """The parser can be older than the server, so a rule that the server has loaded is valid."""
+    """Reports a rule whose expression Pullback cannot parse.
+
+    The parser can be older than the server, so a rule that the server has loaded counts as valid.
+    """
     where = rule.locate("expr")
     observed = f"Pullback cannot read {rule.name}: {rule.problem}"
     if rule.document.source.endswith(RULES_PATH):
@@ -236,6 +243,7 @@ def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator
     has_workload = has(*names.canary, *names.workload, *names.application, *names.pod, *names.route)
     if (has_workload and has_namespace) or has(*names.version, *names.host):
         return
+
     missing = "a namespace" if has_workload else "the canary"
     needs_namespace = any(map(rule.has_label, (*names.canary, *names.workload)))
     if is_auto and rule.name.startswith(CANARY_ALERT_PREFIX) and not needs_namespace:
@@ -250,6 +258,7 @@ def _examine_correlation(rule: AlertingRule, context: DoctorContext) -> Iterator
         return
     if has_namespace and context.fallback is DefaultMode.SINGLE_ACTIVE:
         return
+
     labels = {*rule.labels, *rule.result_labels.exact_names}
     yield fail(
         id="rules/no-correlation",
@@ -279,6 +288,7 @@ def _examine_version(
         for name, text in rule.labels.items()
         if name in names and text not in _UNKNOWN_VERSIONS and "{{" not in text
     }
+
     if fixed:
         yield fail(
             id="rules/fixed-version",
@@ -311,6 +321,7 @@ def _examine_annotations(rule: AlertingRule, expression: Expression, rules: Rule
                 expected="a percentage",
                 fix="{{ $value | humanizePercentage }}",
             )
+
         if "humanizePercentage" in text and "$value" in text and scale is not None and scale > 1.0:
             yield fail(
                 id="rules/percent-as-ratio",
@@ -320,6 +331,7 @@ def _examine_annotations(rule: AlertingRule, expression: Expression, rules: Rule
                 expected="a ratio",
                 fix="remove `* 100` from the expression",
             )
+
         missing = sorted({one for one in _LABEL_TEMPLATE.findall(text) if not rule.has_label(one)})
         if missing:
             yield warn(
@@ -355,7 +367,10 @@ def measures_requests(rule: AlertingRule, rules: Rules) -> bool:
 def _examine_duration(
     rule: AlertingRule, expression: Expression, rules: Rules, context: DoctorContext
 ) -> Iterator[Finding]:
-    """The time that the rule itself adds, at an error rate of 5% or at its threshold, if that is higher."""
+    """Reports a rule that exceeds the time budget by itself.
+
+    It computes the time that the rule adds at an error rate of 5%, or at its threshold if that is higher.
+    """
     condition = analysis.find_error_condition(expression, rules.recordings, 0.05)
     window = max(analysis.find_windows(expression, rules.recordings), default=0.0)
     filling = 0.0
@@ -363,10 +378,12 @@ def _examine_duration(
         threshold = condition.threshold
         window = condition.window
         filling = window * min(1.0, threshold / 0.05 if threshold < 0.05 else threshold)
+
     total = rule.hold + filling
     waits_for_bursts = unanswered.LABELS.items() <= rule.fixed_labels.items()
     if total <= context.budget or waits_for_bursts:
         return
+
     if condition is None and not measures_requests(rule, rules):
         # The budget is for failed requests. A rule about pods can have its reasons to wait.
         yield warn(
@@ -416,6 +433,7 @@ def examine_thresholds(rules: Rules, canaries: Sequence[FlaggerCanary], context:
         ),
         None,
     )
+
     findings: list[Finding] = []
     for canary in canaries:
         for index, metric in enumerate(canary.metrics):
@@ -484,7 +502,7 @@ def _measures_latency(metric: Mapping[str, Any]) -> bool:
 
 
 def to_rule_file(groups: Sequence[RuleGroup]) -> dict[str, Any]:
-    """The loaded rules as a rule file, so that they get the checks of files."""
+    """Converts the loaded rules to a rule file, so that they get the same checks as files."""
     return {
         "groups": [
             {"name": group.name, "interval": group.interval, "rules": list(map(_to_rule, group.rules))}

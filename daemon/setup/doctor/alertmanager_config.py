@@ -48,9 +48,10 @@ def is_configuration(document: Document) -> bool:
 
 
 def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Finding]:
-    """No findings if the document is not a configuration of Alertmanager."""
+    """Examines a configuration of Alertmanager. Returns no findings for any other document."""
     if not is_configuration(document):
         return []
+
     findings: list[Finding] = []
     alerts_by_route: dict[RouteMatch, list[str]] = {}
     alerts = _list_alerts(rules, context)
@@ -69,6 +70,7 @@ def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Fi
             elif not any(one.is_certain for one in own):
                 problems.append(_report_uncertain(document, name + place, own[0]))
         findings += sort_by_severity(problems)[:1]
+
     findings += _examine_inhibitions(document, alerts, context)
     findings += other_receivers.examine(document, alerts, polls=bool(context.polled))
     for match, names in alerts_by_route.items():
@@ -77,6 +79,7 @@ def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Fi
         findings += _examine_receiver(document, receiver, context)
     findings += _examine_watchdog(document, context)
     findings += _examine_polling(document, context)
+
     if findings or not alerts:
         return findings
     which = "alerts for rollbacks" if rules.alerts else f"alerts such as {alerts[0][0]}"
@@ -85,7 +88,10 @@ def examine(document: Document, rules: Rules, context: DoctorContext) -> list[Fi
 
 
 def _list_alerts(rules: Rules, context: DoctorContext) -> list[tuple[str, dict[str, str]]]:
-    """Name and labels of the alerts that Pullback must receive. Without rules, an alert that the policy rolls back."""
+    """The name and labels of each alert that Pullback must receive.
+
+    Without such rules, returns an example of an alert that the policy rolls back.
+    """
     found = [
         (rule.name, predict_labels(rule, context))
         for rule in rules.alerts
@@ -94,6 +100,7 @@ def _list_alerts(rules: Rules, context: DoctorContext) -> list[tuple[str, dict[s
     ]
     if found:
         return found
+
     usual = {
         "alertname": "CanaryHighErrorRate",
         "severity": "critical",
@@ -111,7 +118,8 @@ def _list_alerts(rules: Rules, context: DoctorContext) -> list[tuple[str, dict[s
 
 
 def _list_namespaces(labels: Mapping[str, str], context: DoctorContext) -> list[tuple[str, Mapping[str, str]]]:
-    """The alert in each namespace that is known to have canaries, with words for this namespace."""
+    """The labels of the alert in each namespace that is known to have canaries, each after the words that name this
+    namespace in a finding."""
     namespaces = context.kubernetes.namespaces or context.canary_namespaces
     if labels.get("namespace") != UNKNOWN or not namespaces:
         return [("", labels)]
@@ -187,7 +195,7 @@ def _report_unreached(document: Document, name: str, matches: list[RouteMatch]) 
 
 
 def _examine_route(document: Document, match: RouteMatch, names: list[str], rules: Rules) -> Iterator[Finding]:
-    """``names`` are the alerts that use this route."""
+    """Examines the timing, muting and grouping of one route to Pullback. ``names`` are the alerts that use it."""
     name = names[0]
 
     def locate(field: str) -> str:
@@ -202,6 +210,7 @@ def _examine_route(document: Document, match: RouteMatch, names: list[str], rule
             expected=f"at most {format_duration(_MAX_GROUP_WAIT)}",
             fix="group_wait: 0s",
         )
+
     if match.group_interval > _MAX_GROUP_INTERVAL:
         report = fail if match.group_interval > _LONG_GROUP_INTERVAL else warn
         yield report(
@@ -213,6 +222,7 @@ def _examine_route(document: Document, match: RouteMatch, names: list[str], rule
             expected=f"at most {format_duration(_MAX_GROUP_INTERVAL)}",
             fix="group_interval: 5s",
         )
+
     if match.repeat_interval > _MAX_REPEAT_INTERVAL:
         yield warn(
             id="alertmanager/repeat-interval",
@@ -223,6 +233,7 @@ def _examine_route(document: Document, match: RouteMatch, names: list[str], rule
             expected=f"at most {format_duration(_MAX_REPEAT_INTERVAL)}",
             fix="repeat_interval: 1m",
         )
+
     if match.is_muted:
         yield warn(
             id="alertmanager/muted",
@@ -231,6 +242,7 @@ def _examine_route(document: Document, match: RouteMatch, names: list[str], rule
             expected="rollbacks at all times",
             fix="remove mute_time_intervals and active_time_intervals from this route",
         )
+
     shared = next((one for one in names if not separates_canaries(match, rules, one)), None)
     if not match.groups_by_all and shared is not None:
         yield warn(
@@ -254,6 +266,7 @@ def separates_canaries(match: RouteMatch, rules: Rules, name: str) -> bool:
 def _examine_watchdog(document: Document, context: DoctorContext) -> Iterator[Finding]:
     if not context.watchdog or (context.polled and not find_pullback_receivers(document.data)):
         return
+
     matches = find_routes(document.data, {"alertname": context.watchdog, "severity": "none", **context.external_labels})
     pullback_matches = [one for one in matches if is_pullback_receiver(document, one.receiver)]
     if not pullback_matches:
@@ -265,6 +278,7 @@ def _examine_watchdog(document: Document, context: DoctorContext) -> Iterator[Fi
             fix=f"a route with matchers ['alertname=\"{context.watchdog}\"'] and repeat_interval: 1m",
         )
         return
+
     interval = min(one.repeat_interval + one.group_interval for one in pullback_matches)
     if interval > context.watchdog_timeout:
         yield warn(
@@ -296,6 +310,7 @@ def _examine_receiver(document: Document, receiver: str, context: DoctorContext)
                     expected="no limit",
                     fix="max_alerts: 0",
                 )
+
             if webhook.get("send_resolved") is False:
                 yield warn(
                     id="alertmanager/send-resolved",
@@ -326,6 +341,7 @@ def _examine_webhook(where: str, webhook: Mapping[str, Any], context: DoctorCont
             expected="a bearer token, a password or a certificate",
             fix="http_config: {authorization: {type: Bearer, credentials_file: …}}",
         )
+
     timeout = duration_or_default(webhook.get("timeout"), 0.0)
     if 0 < timeout < context.response_timeout:
         yield warn(

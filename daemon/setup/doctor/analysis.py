@@ -43,7 +43,7 @@ _TEMPLATE_VALUES = (
 
 
 def examine_queries(context: DoctorContext) -> list[Finding]:
-    """The problems of each check, or one successful finding."""
+    """Examines each ``promql`` check. Returns its problems, or one successful finding if it has none."""
     findings: list[Finding] = []
     for name, check in _promql_checks(context):
         findings += list(_find_problems(name, check, context)) or [
@@ -61,7 +61,7 @@ def _promql_checks(context: DoctorContext) -> list[tuple[str, Mapping[str, Any]]
 
 
 def _find_problems(name: str, check: Mapping[str, Any], context: DoctorContext) -> Iterator[Finding]:
-    """Skips the query ``stable``, which measures the stable version."""
+    """Examines the queries of one check. Skips the query ``stable``, which measures the stable version."""
     where = f"gates.checks.{name}"
     yield from _examine_query(name, f"{where}.query", check.get("query"), context)
     sample = check.get("sample")
@@ -81,6 +81,7 @@ def _examine_query(name: str, where: str, query: object, context: DoctorContext)
             fix="test the query in Prometheus",
         )
         return
+
     selectors = flagger_config.find_selectors_of_both_versions(expression, context.labels)
     if selectors:
         metrics = ", ".join(dict.fromkeys(one.metric or "a selector without a metric" for one in selectors))
@@ -98,7 +99,7 @@ def _examine_query(name: str, where: str, query: object, context: DoctorContext)
 
 _MEASURED_SECONDS = 3.0
 _MAX_PAUSE_SECONDS = 5.0
-"""So much longer for pods that are read rarely."""
+"""The most seconds by which a measurement is extended for pods that are read rarely."""
 _MAX_PODS = 25
 _MAX_CANARIES = 50
 _CONCURRENCY = 10
@@ -110,9 +111,11 @@ async def examine_detection(settings: Settings, client: KubernetesClient) -> lis
     """Measures every canary under analysis for a few seconds, as the daemon does."""
     if settings.detection.mode is DetectionMode.OFF:
         return []
+
     view = build_cluster_view(settings, client, Dependencies())
     await load_objects(view, settings, client, about=NO_CANARY)
     canaries = [canary for canary in view.store.canaries() if canary.is_under_analysis and canary.revision]
+
     bound = asyncio.Semaphore(_CONCURRENCY)
     async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=trust.system_context())) as session:
         pods, metrics, gateways = build_sources(settings, client, session)
@@ -132,6 +135,7 @@ async def examine_detection(settings: Settings, client: KubernetesClient) -> lis
                 )
 
         found += await asyncio.gather(*map(measure, canaries[:_MAX_CANARIES]))
+
     if len(canaries) > _MAX_CANARIES:
         left = len(canaries) - _MAX_CANARIES
         found.append(not_checked("detection/pods", "cluster", f"the pods of {left} more canaries were not read"))
@@ -157,6 +161,7 @@ async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
                 fix="see the findings about permissions",
             )
         ]
+
     await gateways.read()
     problems = list(gateways.problems.values())
     if not problems and not gateways.counters:
@@ -166,6 +171,7 @@ async def _examine_gateways(gateways: GatewayReader) -> list[Finding]:
             return [not_checked("detection/gateways", where, _NO_ROUTE, RUN_IN_POD)]
         fix = f"correct namespace, labels, port and path; from outside the cluster run {RUN_IN_POD}"
         return [warn(id="detection/gateways", where=where, observed=problems[0], expected=expected, fix=fix)]
+
     keys = {*found for found in gateways.counters.values()}
     services = sum(not namespace or "/" not in name for namespace, name in keys)  # without the parts of a Service
     text = f"pods that can be read: {len(gateways.counters)}; Services that got requests: {services}"
@@ -181,7 +187,10 @@ async def _examine_canary(
     *,
     batches: float,
 ) -> Finding:
-    """``batches``: how many times as many canaries the daemon measures as this command does at once."""
+    """Measures one canary for a few seconds, and reports how fast Pullback would find errors, or why it cannot.
+
+    ``batches`` is how many times as many canaries the daemon measures as this command does at once.
+    """
     where = f"cluster {canary.object_kind.kind} {canary.ref}"
     workloads = view.store.workload(canary), view.store.stable_workload(canary)
 
@@ -209,6 +218,7 @@ async def _examine_canary(
         )
     finally:
         await reader.stop()
+
     if problem := reader.problem() or reader.canary_problem():
         if _is_out_of_reach(problem):
             return not_checked("detection/pods", where, _NO_ROUTE, RUN_IN_POD)
@@ -220,13 +230,17 @@ async def _examine_canary(
             fix="set the annotation prometheus.io/port on the pods, or detection.port; from outside the cluster run "
             f"{RUN_IN_POD}",
         )
+
     seconds = max(now() - began, (cpu_time() - cpu) * batches / settings.detection.cpu_share)
     interval = max(settings.detection.interval, seconds / len(rounds), 0.0 if reader.uses_gateways else reader.pause)
     return _describe_speed(where, [one for one in rounds if one is not None], interval, settings.detection_of(canary))
 
 
 def _describe_speed(where: str, measured: list[Measurement], interval: float, configured: DetectionSettings) -> Finding:
-    """``interval``: the seconds between two measurements that the pods and the CPU share allow."""
+    """Reports how long the detection would need to find 5% errors at the measured request rates.
+
+    ``interval`` is the time between two measurements that the pods and the CPU share allow, in seconds.
+    """
     duration = sum(one.seconds for one in measured) or 1.0
     canary, stable = (sum(one.requests[side] for one in measured) / duration for side in (0, 1))
     pods = max((len(failures_by_location(one.canary, one.stable)) for one in measured), default=0)

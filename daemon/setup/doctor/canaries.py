@@ -29,12 +29,12 @@ from daemon.util.parsing.lenient import list_mappings, mapping, sequence
 # -- Flagger's Canary objects, whose parts can be in several documents
 
 _MIN_INTERVAL_SECONDS = 10.0
-"""Flagger raises shorter intervals to this."""
+"""The shortest interval of an analysis. Flagger raises shorter intervals to this."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class FlaggerCanary:
-    """``parts`` are the documents of the object, each with the path of its analysis."""
+    """A Canary object of Flagger, merged from ``parts``: its documents, each with the path of its analysis."""
 
     namespace: str
     name: str
@@ -47,7 +47,7 @@ class FlaggerCanary:
 
     @property
     def interval(self) -> float | None:
-        """Seconds. None if the document has no analysis."""
+        """The interval of the analysis, in seconds. None if the document has no analysis."""
         if "analysis" not in self.spec or self.is_fragment:
             return None
         return max(_MIN_INTERVAL_SECONDS, duration_or_default(self.analysis.get("interval"), 60.0))
@@ -67,7 +67,7 @@ class FlaggerCanary:
 
     @property
     def shown_namespace(self) -> str:
-        """For a command: a placeholder if the documents name no namespace."""
+        """The namespace to show in a command, or a placeholder if the documents name none."""
         return self.namespace or "NAMESPACE"
 
     @property
@@ -86,7 +86,8 @@ class FlaggerCanary:
 
 
 def read_canaries(documents: Sequence[Document]) -> list[FlaggerCanary]:
-    """Merges the documents of one object. A bare list of webhooks becomes a canary without a name."""
+    """Reads Flagger's Canary objects, and merges the documents of each. A bare list of webhooks becomes a canary
+    without a name."""
     found: dict[tuple[str, str], FlaggerCanary] = {}
     for index, document in enumerate(documents):
         if document.kind == "Canary" and str(document.data.get("apiVersion", "")).startswith("flagger.app/"):
@@ -122,14 +123,17 @@ def _merge(first: Mapping[str, Any], second: Mapping[str, Any]) -> dict[str, Any
 
 
 class DocumentStore:
-    """``is_complete``: the documents are all objects of a cluster. Otherwise, further objects can exist."""
+    """A store that is filled from documents, so that the examinations find canaries as the daemon does.
+
+    ``is_complete`` says that the documents are all objects of a cluster. Otherwise, further objects can exist.
+    """
 
     def __init__(self, documents: Sequence[Document], context: DoctorContext, *, is_complete: bool) -> None:
         self._cluster_domain = context.kubernetes.cluster_domain
         self.is_complete = is_complete
         self.store = build_empty_store(SystemClock(), context.labels, context.fallback, context.kubernetes)
         self.objects: dict[tuple[str, str, str], Document] = {}
-        """By kind, namespace and name. The last document wins."""
+        """The documents by kind, namespace and name. The last document of an object wins."""
         self.routes: dict[RouteRef, Document] = {}
         self.unreadable: list[tuple[Document, str]] = []
         """Objects that the API server would reject, with the reason."""
@@ -213,7 +217,8 @@ def examine_discovered(store: DocumentStore, context: DoctorContext) -> Iterator
 
 
 def _find_empty_routes(store: DocumentStore) -> Iterator[Finding]:
-    """Only in a cluster, because files do not show which pods run."""
+    """Reports destinations that get traffic and have no pods. Only in a cluster, because files do not show which pods
+    run."""
     for canary in store.store.canaries() if store.is_complete else ():
         for problem in empty_routes.find_empty(store.store.destinations(canary)):
             yield warn(
@@ -226,9 +231,13 @@ def _find_empty_routes(store: DocumentStore) -> Iterator[Finding]:
 
 
 def _find_replica_canaries(store: DocumentStore) -> Iterator[Finding]:
-    """Only in a cluster, because the route can be in another file."""
+    """Reports Deployments that look like a canary which Pullback does not know.
+
+    It does so only in a cluster, because the route can be in another file.
+    """
     if not store.is_complete:
         return
+
     for one in find_replica_canaries(store.store.all_workloads(), store.store.canaries(), store.store.find_own_route):
         if one.route is not None:
             expected = "annotations that name both versions"
@@ -240,6 +249,7 @@ def _find_replica_canaries(store: DocumentStore) -> Iterator[Finding]:
                 fix=one.command,
             )
             continue
+
         yield warn(
             id="canary/by-replicas",
             where=f"Deployment {one.namespace}/{one.name}",
@@ -293,7 +303,8 @@ def _is_between_releases(canary: Canary, store: DocumentStore) -> bool:
 
 
 def _examine_paths(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
-    """An annotation can name a backend that no rule uses, for example after a typing error."""
+    """Reports a canary to which no rule leads. An annotation can name a backend that no rule uses, for example after a
+    typing error."""
     has_path = any(routes.inspect(route, canary.backends).paths for route in store.store.routes(canary))
     if not has_path and not _is_between_releases(canary, store):
         yield fail(
@@ -308,6 +319,7 @@ def _examine_paths(canary: Canary, document: Document, store: DocumentStore) -> 
 def _examine_workloads(canary: Canary, document: Document, store: DocumentStore) -> Iterator[Finding]:
     if not store.has_all_deployments(canary.workload_namespace):
         return
+
     has_weight = any(status.has_weight for status in store.store.statuses(canary.backends))
     if not canary.workload and canary.stable_workload and not has_weight:
         yield warn(
@@ -369,6 +381,7 @@ def _examine_stage_driver(
     profile = context.profiles.get(canary.profile_name)
     if profile is None:
         return
+
     where = document.locate("metadata", "annotations", discovery.STAGE_DRIVER_ANNOTATION)
     if not profile.stages:
         yield fail(
@@ -378,6 +391,7 @@ def _examine_stage_driver(
             expected="at least one stage",
             fix=f"policy.stages, or stages in gates.profiles.{profile.name}",
         )
+
     if not profile.promotion.approvals:
         last_weight = max((stage.weight for stage in profile.stages), default=0)
         yield warn(
@@ -388,6 +402,7 @@ def _examine_stage_driver(
             expected="an approval before 100%",
             fix="promotion: {approval: required} in this profile; ignore this if it is intended",
         )
+
     statuses = [routes.inspect(route, canary.backends) for route in store.store.routes(canary)]
     if not any(path.weighted for status in statuses for path in status.paths):
         yield fail(
@@ -402,7 +417,7 @@ def _examine_stage_driver(
 def _explain_missing_canary(
     ref: RouteRef, document: Document, store: DocumentStore, context: DoctorContext
 ) -> Iterator[Finding]:
-    """For a route object that declares a canary which the daemon does not accept."""
+    """Explains why the daemon does not accept the canary that a route object declares."""
     refusal = store.store.discovery.refusals.get(ref)
     if refusal == discovery.CANARY_TOO_LARGE:
         yield fail(
@@ -423,6 +438,7 @@ def _explain_missing_canary(
                 fix=refusal,
             )
         return
+
     route = routes.parse(ref.kind, document.data, context.kubernetes.cluster_domain)
     backends = discovery.declared_backends(route)
     if backends is not None and not any(map(store.store.is_managed, backends.services)):
@@ -468,6 +484,6 @@ def _find_foreign_rules(store: DocumentStore) -> Iterator[Finding]:
 
 
 def _describe(backends: CanaryBackends) -> str:
-    """For example ``checkout/canary (stable: checkout/stable)``."""
+    """Names the backends of both versions, for example ``checkout/canary (stable: checkout/stable)``."""
     canary, stable = (", ".join(sorted(map(str, group))) for group in (backends.canary, backends.stable))
     return f"{canary} (stable: {stable})" if stable else canary

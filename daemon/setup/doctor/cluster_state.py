@@ -47,7 +47,7 @@ RUN_AS_ADMINISTRATOR = "run this command as an administrator"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Permission:
-    """``resource`` can have a subresource, for example ``deployments/scale``."""
+    """Verbs that the daemon needs on a resource. ``resource`` can have a subresource, such as ``deployments/scale``."""
 
     group: str
     resource: str
@@ -61,7 +61,7 @@ class Permission:
 
     @property
     def resource_name(self) -> str:
-        """Without the subresource, for example ``deployments.apps``."""
+        """The resource and its group without the subresource, for example ``deployments.apps``."""
         return f"{self.resource.partition('/')[0]}.{self.group}".rstrip(".")
 
 
@@ -97,7 +97,7 @@ _PERMISSIONS = (
     Permission("", "events", ("list", "create"), "evidence, and the events in kubectl describe"),
 )
 _REQUIRED_GROUPS = frozenset({"", "apps", "autoscaling", "batch", "pullback.dev"})
-"""The permissions of other groups are necessary only if their resources are installed."""
+"""The API groups whose permissions are always necessary. Other groups count only if their resources are installed."""
 _JOB_PERMISSION = Permission("batch", "jobs", ("get", "create"), "checks of kind job")
 _FALLBACK_PERMISSION = Permission("", "services", ("get", "list", "watch", "patch"), "rollback.fallback")
 _REVERT_PERMISSIONS = (Permission("apps", "deployments", (*_READ, "patch"), "promotion.on_alert: revert"),)
@@ -108,7 +108,7 @@ _GITOPS_PURPOSE = "follow_ups.gitops: suspend"
 
 
 def list_permissions(settings: Settings) -> tuple[Permission, ...]:
-    """What the daemon needs in the namespaces with canaries. A test compares this with the chart."""
+    """The permissions that the daemon needs in the namespaces with canaries. A test compares them with the chart."""
     has_jobs = any(check.get("kind") == "job" for check in settings.gates.checks.values())
     has_fallback = settings.rollback.fallback is not Fallback.NONE
     has_reverts = any(profile.promotion.on_alert is OnAlert.REVERT for profile in settings.profiles.values())
@@ -121,8 +121,10 @@ def list_permissions(settings: Settings) -> tuple[Permission, ...]:
 
 
 def list_namespaced_permissions(settings: Settings, documents: Sequence[Document] = ()) -> list[tuple[Permission, str]]:
-    """What the daemon needs in other namespaces: for its Lease, Helm releases, gateways, and the GitOps owners of the
-    routes."""
+    """The permissions that the daemon needs in other namespaces, each with its namespace.
+
+    They are for its Lease, Helm releases, gateways, and the GitOps owners of the routes.
+    """
     lease_namespace = settings.lease.namespace or read_own_namespace()
     group = "coordination.k8s.io"
     purpose = "leader election"
@@ -162,7 +164,10 @@ def _list_gitops_permissions(settings: Settings, documents: Sequence[Document]) 
 async def examine_permissions(
     settings: Settings, client: KubernetesClient, served: Collection[str], documents: Sequence[Document]
 ) -> list[Finding]:
-    """Asks the API server for each verb, with the account of the caller. ``served``: see ``ClusterState``."""
+    """Asks the API server whether the caller's account has each permission that the daemon needs.
+
+    ``served`` are the installed resources, as in ``ClusterState``.
+    """
     user = await _read_user(client)
     required = [
         (one, namespace)
@@ -185,6 +190,7 @@ async def examine_permissions(
     everywhere = {permission for permission, verbs in zip(repeated, answers, strict=True) if not verbs}
     doubtful = [(permission, namespace) for permission, namespace in required if permission not in everywhere]
     missing = await gather(find_missing_verbs(permission, namespace) for permission, namespace in doubtful)
+
     findings = [
         _report_missing(user, permission, namespace, verbs)
         for (permission, namespace), verbs in zip(doubtful, missing, strict=True)
@@ -193,6 +199,7 @@ async def examine_permissions(
     if not findings:
         count = sum(len(permission.verbs) for permission, _ in required)
         findings = [ok("permissions/all", f"cluster, as {user}", f"all {count} permissions that the daemon needs")]
+
     if not user.startswith("system:serviceaccount:"):
         findings.append(
             not_checked(
@@ -250,7 +257,7 @@ _REQUIRED_RESOURCES: Mapping[Resource, str] = {
     FREEZES: "kubectl apply -f helm/pullback/crds/",
     DEPLOYMENTS: "use the API server of a cluster that runs workloads",
 }
-"""How to install a resource without which the daemon does not work."""
+"""The resources without which the daemon does not work, and how to install each."""
 _CONTROLLER_RESOURCES: Mapping[Resource, str] = {
     CANARIES: "canaries of Flagger (1.38 or newer)",
     ROLLOUTS: "canaries of Argo Rollouts",
@@ -275,7 +282,7 @@ class ClusterState:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Listing:
-    """``refusal`` is set if the caller may not list the resource."""
+    """The objects of one resource. ``refusal`` is set if the caller may not list them."""
 
     items: Sequence[Mapping[str, Any]]
     refusal: str = ""
@@ -287,12 +294,14 @@ async def read_cluster(settings: Settings, client: KubernetesClient) -> ClusterS
     versions_by_kind: dict[str, Sequence[Resource]] = {one.kind: (one,) for one in optional}
     versions_by_kind[DESTINATION_RULES_V1.kind] = (DESTINATION_RULES_V1, DESTINATION_RULES_V1BETA1)
     versions_by_kind |= {name: kind.resources for name, kind in ROUTE_KINDS.items()}
+
     documents: list[Document] = []
     findings: list[Finding] = []
     served: set[str] = set()
     lister = Lister(client, settings.kubernetes.namespaces)
     kinds = (*versions_by_kind.values(), (SERVICES,))
     *listings, (_, services) = await gather(_list_first_version(lister, versions) for versions in kinds)
+
     for (kind, versions), (version, listing) in zip(versions_by_kind.items(), listings, strict=True):
         findings.append(_examine_resource(versions[0], version, listing))
         if version is None:
@@ -362,6 +371,7 @@ def _examine_readability(view: ClusterView) -> list[Finding]:
     unreadable = view.unreadable.all()
     if not unreadable:
         return [ok("cluster/readable", _SOURCE, "the daemon can read every object that it watches")]
+
     findings = [
         warn(
             id="cluster/unreadable",
@@ -372,6 +382,7 @@ def _examine_readability(view: ClusterView) -> list[Finding]:
         )
         for one in unreadable[:_MAX_REPORTED_OBJECTS]
     ]
+
     if len(unreadable) > _MAX_REPORTED_OBJECTS:
         count = len(unreadable) - _MAX_REPORTED_OBJECTS
         findings.append(

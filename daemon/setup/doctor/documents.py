@@ -54,14 +54,16 @@ class Document:
         return mapping(self._metadata.get("annotations"))
 
     def with_namespace(self, namespace: str) -> Document:
-        """The same document. A Kubernetes object without a namespace gets this one."""
+        """Returns the document with this namespace if it is a Kubernetes object without one, and otherwise
+        unchanged."""
         if not self.name or self.namespace:
             return self
         metadata = {**self._metadata, "namespace": namespace}
         return dataclasses.replace(self, data={**self.data, "metadata": metadata})
 
     def locate(self, *path: str | int) -> str:
-        """``FILE:LINE KIND NAMESPACE/NAME FIELD``. A missing field has the line of its parent."""
+        """The position of a field, as ``FILE:LINE KIND NAMESPACE/NAME FIELD``. A missing field has the line of its
+        parent."""
         place = self.source
         for length in range(len(path), -1, -1):
             if path[:length] in self.lines:
@@ -85,7 +87,7 @@ class Script:
 
 
 def format_path(path: Path) -> str:
-    """For example ``spec.http[0].route``."""
+    """Formats a path as a field name, for example ``spec.http[0].route``."""
     text = ""
     for part in path:
         text += f"[{part}]" if isinstance(part, int) else f".{part}"
@@ -93,7 +95,7 @@ def format_path(path: Path) -> str:
 
 
 def read_file(path: pathlib.Path) -> tuple[list[Document], list[Script]]:
-    """Raises ConfigurationError with file and line."""
+    """Reads the YAML documents and shell scripts of a file. Raises ``ConfigurationError`` with file and line."""
     suffix = path.suffix.lower()
     try:
         if suffix in _MARKDOWN_SUFFIXES:
@@ -109,7 +111,7 @@ def read_file(path: pathlib.Path) -> tuple[list[Document], list[Script]]:
 
 
 def parse_yaml(source: str, text: str | bytes, first_line: int = 1) -> list[Document]:
-    """All documents of the text. ``first_line`` is its position in ``source``. Raises ConfigurationError."""
+    """Parses all documents of a text that begins on ``first_line`` of ``source``. Raises ``ConfigurationError``."""
     try:
         return _read_documents(KubernetesLoader(text), source, first_line)
     except strict_yaml.PARSE_ERRORS as error:
@@ -160,7 +162,7 @@ def _parse_markdown(source: str, text: str) -> tuple[list[Document], list[Script
 
 
 def _find_code_blocks(text: str) -> Iterator[tuple[str, int, str]]:
-    """Language, first line and text of each code block."""
+    """Yields the language, first line and text of each code block of a Markdown text."""
     start: re.Match[str] | None = None
     body: list[str] = []
     for number, line in enumerate(text.splitlines(), 1):

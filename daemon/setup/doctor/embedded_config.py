@@ -30,7 +30,7 @@ class OperatorConfig(Document):
 
 
 def unwrap(found: Sequence[Document]) -> list[Document]:
-    """Replaces each object that contains configurations by them."""
+    """Replaces each object that contains configurations with the configurations themselves."""
     return [one for document in found for one in list(_read_embedded(document)) or [document]]
 
 

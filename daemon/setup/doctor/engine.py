@@ -46,7 +46,7 @@ from daemon.util.parsing import text, yaml_writer
 from daemon.util.parsing.formats import format_duration
 
 _TIMEOUT_SECONDS = 5.0
-"""For each request to Prometheus, Alertmanager or the daemon."""
+"""The timeout of each request to Prometheus, Alertmanager or the daemon."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -54,11 +54,11 @@ class Report:
     findings: tuple[Finding, ...]
     time_paths: tuple[time_budget.TimePath, ...]
     is_brief: bool = False
-    """Its text has details only for problems, so that a sound cluster needs one screen."""
+    """Whether the text has details only for problems, so that a sound cluster needs one screen."""
 
 
 def examine_files(paths: Sequence[pathlib.Path], context: DoctorContext) -> Report:
-    """Raises ConfigurationError with file and line if a file cannot be read."""
+    """Examines files and directories. Raises ``ConfigurationError`` with file and line if a file cannot be read."""
     found: list[Document] = []
     scripts: list[Script] = []
     skipped: list[Finding] = []
@@ -77,7 +77,8 @@ def examine_files(paths: Sequence[pathlib.Path], context: DoctorContext) -> Repo
 
 
 def _read_directory(directory: pathlib.Path, skipped: list[Finding]) -> list[Document]:
-    """The documents of all YAML files below it. Others, such as templates of Helm, are added to ``skipped``."""
+    """Reads the documents of all YAML files below the directory. Adds unreadable files, such as templates of Helm, to
+    ``skipped``."""
     found = []
     for path in sorted(directory.rglob("*")):
         is_hidden = any(part.startswith(".") for part in path.relative_to(directory).parts)
@@ -94,15 +95,16 @@ def _read_directory(directory: pathlib.Path, skipped: list[Finding]) -> list[Doc
 async def examine_cluster(
     settings: Settings, context: DoctorContext, daemon_url: str | None, namespace: str | None
 ) -> Report:
-    """Raises ExternalError if the API server does not answer.
+    """Examines the cluster and the running systems. Raises ``ExternalError`` if the API server does not answer.
 
-    Rules and routes can concern several namespaces, so ``namespace`` selects findings, and all are examined.
+    Rules and routes can concern several namespaces, so all are examined, and ``namespace`` only selects findings.
     """
     async with command_connection.connect(settings, _TIMEOUT_SECONDS) as (client, _, session, local):
         state = await cluster_state.read_cluster(settings, client)
         permissions = await cluster_state.examine_permissions(settings, client, state.served, state.documents)
         objects = await cluster_state.examine_objects(settings, client)
         objects += await installation.examine_definitions(client)
+
         live, *others = await asyncio.gather(
             live_endpoints.read_documents(local, session, context),
             live_endpoints.examine_notifiers(settings),
@@ -111,15 +113,18 @@ async def examine_cluster(
             route_config.examine_unwatched(settings, client, state.documents, context),
         )
         measured = await analysis.examine_detection(settings, client)
+
         store = DocumentStore(state.documents, context, is_complete=True)
         owners = FieldOwners(client, settings.follow_ups.argocd_namespace)
         others.append(
             await gitops.examine_cluster(store.store, store.store.canaries(), owners, settings.follow_ups.suspends)
         )
+
     context = dataclasses.replace(context, alertmanager_replicas=live.alertmanager_replicas, series=live.series)
     report = examine_documents([*live.documents, *state.documents], [], context, is_complete=True)
     groups = (permissions, state.findings, objects, live.findings, *others, measured, report.findings)
     findings = protection.relax_budget([*group for group in groups])
+
     unselected = {canary.ref.namespace for canary in store.store.canaries()} - {namespace} if namespace else set()
     selected = (finding for finding in findings if not finding.is_in(unselected))
     return Report(tuple(selected), report.time_paths, is_brief=True)
@@ -128,7 +133,7 @@ async def examine_cluster(
 def examine_documents(
     found: Sequence[Document], scripts: Sequence[Script], context: DoctorContext, *, is_complete: bool = False
 ) -> Report:
-    """The content of a document decides which examinations apply. ``is_complete``: see ``DocumentStore``."""
+    """Runs the examinations that apply to the content of each document. For ``is_complete``, see ``DocumentStore``."""
     found, quoted = quoted_numbers.unquote(_add_namespace(embedded_config.unwrap(found)))
     context = scope.add_facts(context, found)
     rules, findings = scope.select_rules(alert_rules.read_rules(found), found, context)
@@ -141,15 +146,18 @@ def examine_documents(
     for canary in flagger_canaries:
         findings += flagger_config.examine_webhooks(canary, context)
         findings += flagger_config.examine_analysis(canary, context, templates)
+
     configs = list(filter(alertmanager_config.is_configuration, found))
     effects = RuleEffects(store, context).examine(rules.alerts, lambda rule: scope.lacks_route(rule, configs, context))
     findings += alert_rules.examine_rules(rules, context, time_budget.read_scrape_interval(found), effects)
     findings += alert_rules.examine_thresholds(rules, flagger_canaries, context)
+
     other_writer = _find_other_writer(flagger_canaries, scripts)
     findings += route_config.examine_routes(found, context, other_writer, store.find_shared_paths())
     findings += route_config.examine_canaries(store)
     findings += canaries.examine_discovered(store, context)
     findings += gitops.examine_files(store, found)
+
     for document in found:
         findings += installation.examine_annotations(document)
         findings += time_budget.examine_prometheus(document, has_rules=bool(rules.alerts))
@@ -161,13 +169,13 @@ def examine_documents(
 
 
 def _add_namespace(found: Sequence[Document]) -> Sequence[Document]:
-    """Objects without a namespace get the namespace of the others if it is unique, as with ``kubectl apply -n``."""
+    """Gives objects without a namespace that of the other objects if it is unique, as ``kubectl apply -n`` would."""
     namespaces = {one.namespace for one in found if one.kind and one.namespace}
     return [one.with_namespace(min(namespaces)) for one in found] if len(namespaces) == 1 else found
 
 
 def _find_other_writer(flagger_canaries: Sequence[canaries.FlaggerCanary], scripts: Sequence[Script]) -> str:
-    """What changes the weights in a rollback, if it is not Pullback. Else empty."""
+    """Names what changes the weights in a rollback. Empty if nothing but Pullback does."""
     command = next(filter(None, map(runbook_scripts.find_weight_command, scripts)), "")
     if command:
         return command
@@ -202,12 +210,13 @@ def run(
     else:
         report = asyncio.run(examine_cluster(settings, known, daemon_url, namespace))
     report = dataclasses.replace(report, findings=(*installation.examine_settings(settings), *report.findings))
+
     sys.stdout.write(text.clean(format_report(report, output)))
     return 1 if examination.has_failure(report.findings) else 0
 
 
 def format_report(report: Report, output: str) -> str:
-    """``output`` is table, json or yaml."""
+    """Formats the report as ``output`` says: table, json or yaml."""
     if output == "json":
         return json.dumps(describe_report(report), indent=2) + "\n"
     if output == "yaml":
@@ -216,7 +225,7 @@ def format_report(report: Report, output: str) -> str:
 
 
 def describe_report(report: Report) -> dict[str, Any]:
-    """The document for scripts."""
+    """The report as a document for scripts, which ``-o json`` and ``-o yaml`` print."""
     found = examination.sort_by_severity(report.findings)
     return {
         "findings": [one.as_json() for one in found],
@@ -226,7 +235,7 @@ def describe_report(report: Report) -> dict[str, Any]:
 
 
 def _format_text(report: Report) -> str:
-    """Problems first, then one line for each successful check, the time budget and a summary."""
+    """The report as text: problems first, then one line for each successful check, the time budget and a summary."""
     found = examination.sort_by_severity(report.findings)
     short = {FindingSeverity.OK, FindingSeverity.NOT_CHECKED} if report.is_brief else {FindingSeverity.OK}
     parts = [_format_finding(one) for one in found if one.severity not in short]
@@ -246,12 +255,15 @@ def _format_line(finding: Finding) -> str:
 
 
 def _wrap(line: str, indent: int = 6) -> str:
-    """Paths, URLs and names stay whole, so that they can be copied."""
+    """Wraps a line of the report. Paths, URLs and names stay whole, so that they can be copied."""
     return textwrap.fill(line, _WIDTH, subsequent_indent=" " * indent, break_long_words=False, break_on_hyphens=False)
 
 
 def _summarize(found: Sequence[Finding]) -> list[str]:
-    """Successful checks appear by name, except those with a result. ``-o yaml`` has all details."""
+    """The lines of a brief report for the findings that are no problem.
+
+    Successful checks appear only by name, except those with a result. ``-o yaml`` has all details.
+    """
     is_named = [one.severity is FindingSeverity.OK and not one.id.startswith(_WITH_RESULT) for one in found]
     lines = [_format_line(one) for one, named in zip(found, is_named, strict=True) if not named]
     names = sorted(

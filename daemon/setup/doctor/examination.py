@@ -22,7 +22,7 @@ from daemon.util.parsing.matchers import Matcher
 ALERTMANAGER_PATH = alert_routing.WEBHOOK_PATH
 FLAGGER_PATH = WEBHOOK_PATH
 MAX_ROLLBACK_SECONDS = 120.0
-"""Time that Flagger alone may need until it rolls back."""
+"""The longest acceptable time that Flagger needs to roll back without Pullback."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class DoctorContext:
     anonymous_alertmanager: bool
     anonymous_flagger: bool
     webhook_authenticator: WebhookAuthenticator | None
-    """None if the secret for Flagger's webhooks cannot be read here."""
+    """Verifies the passwords of Flagger's webhooks. None if their secret cannot be read here."""
     response_timeout: float
     kubernetes: KubernetesSettings
     budget: float
@@ -54,7 +54,7 @@ class DoctorContext:
     alertmanager_replicas: int = 0
     polls_default_receiver: bool = False
     polled: tuple[Matcher, ...] = ()
-    """``alert_polling.match``, if Pullback polls."""
+    """The matchers of ``alert_polling.match``. Empty if Pullback does not poll."""
     poll_interval: float = 0.0
     series: Mapping[str, Sequence[Mapping[str, str]]] = frozendict()
     """The labels of the results that Prometheus has for the query of a rule. Empty without a cluster."""
@@ -106,7 +106,11 @@ def _build_webhook_authenticator(settings: Settings) -> WebhookAuthenticator | N
 
 
 class FindingSeverity(enum.StrEnum):
-    """``FAIL`` delays or prevents a rollback, ``WARN`` can do so later. ``NOT_CHECKED``: the state is unknown."""
+    """How serious a finding is.
+
+    ``FAIL`` delays or prevents a rollback, and ``WARN`` can do so later. ``NOT_CHECKED`` means that the state is
+    unknown.
+    """
 
     FAIL = "fail"
     WARN = "warn"
@@ -119,7 +123,7 @@ _ORDER = {FindingSeverity.FAIL: 0, FindingSeverity.WARN: 1, FindingSeverity.NOT_
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Finding:
-    """``where`` names file and line, or an object in the cluster, and the field."""
+    """One result of an examination. ``where`` names file and line, or an object in the cluster, and the field."""
 
     id: str
     severity: FindingSeverity
@@ -153,12 +157,12 @@ def ok(id: str, where: str, observed: str) -> Finding:  # noqa: A002
 
 
 def not_checked(id: str, where: str, reason: str, fix: str = "") -> Finding:  # noqa: A002
-    """``fix`` describes how to get it checked."""
+    """Builds a finding about something that could not be checked. ``fix`` describes how to get it checked."""
     return Finding(id, FindingSeverity.NOT_CHECKED, where, reason, fix=fix)
 
 
 def sort_by_severity(findings: Iterable[Finding]) -> list[Finding]:
-    """Without duplicates, the most severe first."""
+    """Returns the findings without duplicates, the most severe first."""
     return sorted(dict.fromkeys(findings), key=lambda one: _ORDER[one.severity])
 
 

@@ -64,7 +64,7 @@ def webhook_type(webhook: Mapping[str, Any]) -> str:
 
 
 def is_pullback_webhook(webhook: Mapping[str, Any]) -> bool:
-    """The path identifies Pullback; its Service can have any name."""
+    """Whether the webhook calls Pullback. The path decides, because Pullback's Service can have any name."""
     url = read_webhook_url(webhook)
     return FLAGGER_PATH in split_url(url).path + "/" or find_short_webhook(url) is not None
 
@@ -90,6 +90,7 @@ def _examine_rollback_webhook(canary: FlaggerCanary) -> Iterator[Finding]:
             expected="a rollback webhook to Pullback",
             fix=command,
         )
+
     for index, webhook in enumerate(canary.webhooks):
         if webhook_type(webhook) == "rollback" and not is_pullback_webhook(webhook):
             yield fail(
@@ -117,6 +118,7 @@ def _needs_pre_rollout(canary: FlaggerCanary, context: DoctorContext) -> bool:
 def _examine_gates(canary: FlaggerCanary, context: DoctorContext) -> Iterator[Finding]:
     if not _uses_gates(canary):
         return
+
     if _needs_pre_rollout(canary, context) and not calls_pullback(canary.webhooks, "pre-rollout"):
         yield warn(
             id="hooks/no-pre-rollout",
@@ -127,6 +129,7 @@ def _examine_gates(canary: FlaggerCanary, context: DoctorContext) -> Iterator[Fi
             expected="a webhook of type pre-rollout to Pullback",
             fix=f"pullback protect {canary.shown_namespace}/{canary.name} --gates",
         )
+
     for gate in _GATES:
         if not calls_pullback(canary.webhooks_without_holds, gate):
             yield warn(
@@ -170,11 +173,13 @@ def _examine_credentials(
 ) -> Iterator[Finding]:
     if context.anonymous_flagger:
         return
+
     url = split_url(str(webhook.get("url")))
     where = canary.locate("webhooks", index, "url")
     namespace = canary.namespace or url.username or ""
     command = f"pullback hooks -n {namespace or 'NAMESPACE'}"
     authenticator = context.webhook_authenticator
+
     if not url.password:
         yield fail(
             id="hooks/no-credentials",
@@ -222,6 +227,7 @@ def _examine_timeout(canary: FlaggerCanary, index: int, webhook: Mapping[str, An
     type_ = webhook_type(webhook)
     name = f"webhook {webhook['name']} ({type_})" if webhook.get("name") else f"a {type_} webhook"
     is_load_test = type_ == "rollout" and _runs_load_test(webhook) and not is_pullback_webhook(webhook)
+
     if is_load_test and timeout > _LONG_LOAD_TEST_SECONDS:
         yield fail(
             id="hooks/load-test-blocks",
@@ -272,7 +278,7 @@ def _examine_total_timeout(canary: FlaggerCanary) -> Iterator[Finding]:
 def examine_analysis(
     canary: FlaggerCanary, context: DoctorContext, templates: Mapping[tuple[str, str], str]
 ) -> list[Finding]:
-    """``templates``: see ``read_metric_templates``."""
+    """Examines the weights, thresholds and metrics of a Canary. ``templates`` comes from ``read_metric_templates``."""
     if canary.is_fragment:
         return []
     findings = [*_examine_skipping(canary), *_examine_rollback_time(canary)]
@@ -310,12 +316,14 @@ def _examine_skipping(canary: FlaggerCanary) -> Iterator[Finding]:
 def _examine_rollback_time(canary: FlaggerCanary) -> Iterator[Finding]:
     if canary.interval is None or not canary.metrics:
         return
+
     configured = canary.analysis.get("threshold")
     threshold = configured if isinstance(configured, int) else 1
     # Flagger rolls back one interval after the last failed check that it accepts.
     seconds = canary.interval * (threshold + 1)
     if seconds <= MAX_ROLLBACK_SECONDS:
         return
+
     where = canary.locate("threshold")
     observed = (
         f"with {threshold} failed checks, one every {format_duration(canary.interval)}, Flagger needs up to "
@@ -381,6 +389,7 @@ def _examine_metric(
             expected="a MetricTemplate and templateRef",
             fix="move the query to a MetricTemplate",
         )
+
     reference = metric.get("templateRef")
     if isinstance(reference, Mapping):
         namespace = str(reference.get("namespace") or canary.namespace)
@@ -388,6 +397,7 @@ def _examine_metric(
         where = canary.locate("metrics", index, "templateRef")
     if not query:
         return
+
     try:
         selectors = find_selectors_of_both_versions(syntax.parse(_fill_template(query)), context.labels)
     except PromqlError as error:

@@ -22,13 +22,16 @@ from daemon.traffic.controllers.kinds import controller_of
 from daemon.util.parsing.lenient import mapping
 
 _AT_ONCE = 8
-"""Canaries whose owners are read at the same time."""
+"""The number of canaries whose owners are read at the same time."""
 
 
 async def examine_cluster(
     store: Store, canaries: Iterable[Canary], owners: FieldOwners, suspends: Callable[[Iterable[CanaryRef]], bool]
 ) -> list[Finding]:
-    """``suspends``: whether a rollback of a canary suspends its GitOps object."""
+    """Examines the GitOps owners of the weights, replicas, pause and selectors of each canary.
+
+    ``suspends`` says whether a rollback of a canary suspends its GitOps object.
+    """
     slots = asyncio.Semaphore(_AT_ONCE)
 
     async def examine(canary: Canary) -> list[Finding]:
@@ -45,7 +48,10 @@ async def examine_cluster(
 
 
 def examine_files(store: DocumentStore, documents: Sequence[Document]) -> Iterator[Finding]:
-    """Files do not show who deploys an object. A rule that matches it does."""
+    """Reports GitOps objects that ignore the weights which people set in Git.
+
+    Files do not show who deploys a route, so an ignore rule that matches the route counts as evidence.
+    """
     shared = [one.data for one in documents if (one.kind, one.name) == ("ConfigMap", ARGOCD_CONFIG)]
     for document in documents:
         kind = "Application" if document.kind == "ApplicationSet" else document.kind
@@ -57,6 +63,7 @@ def examine_files(store: DocumentStore, documents: Sequence[Document]) -> Iterat
             spec = mapping(mapping(spec.get("template")).get("spec"))
         if not ignore_rules.keeps_ignored_fields(owner_kind, spec):
             continue
+
         for canary in filter(_has_weight_in_git, store.store.canaries()):
             for route in store.store.own_routes(canary):
                 data = store.routes[route.ref].data
@@ -89,6 +96,7 @@ def _examine_weight(canary: Canary, route: Route, owner: FieldOwner, *, is_suspe
     if owner.undo is Undo.UNKNOWN:
         fix = "run doctor with the files of the route and of this object, or as a user who may read it"
         return examination.not_checked("gitops/owner", where, owner.describe("a change of the weights"), fix)
+
     if _has_weight_in_git(canary):
         if owner.undo is Undo.NEVER:
             return _report_ignored_weight(where, str(owner.owner), route)
@@ -103,6 +111,7 @@ def _examine_weight(canary: Canary, route: Route, owner: FieldOwner, *, is_suspe
                 fix="set follow_ups.gitops: suspend, or commit the weight 0 and replicas: 0 after each rollback",
             )
         return examination.ok("gitops/weight", where, f"{owner.owner} deploys the weights in Git")
+
     writer = canary.controller if canary.has_controller else "the stage driver"
     if owner.is_left_alone:
         return examination.ok("gitops/weight", where, f"{owner.owner} leaves the weights to {writer}")
@@ -116,7 +125,8 @@ def _examine_weight(canary: Canary, route: Route, owner: FieldOwner, *, is_suspe
 
 
 def _examine_replicas(canary: Canary, owner: FieldOwner | None) -> Finding | None:
-    """If the weight is in Git, the replicas belong there too."""
+    """Reports a GitOps owner that undoes a scale-down of the canary. If the weight is in Git, the replicas belong there
+    too, and there is no finding."""
     if owner is None or not owner.undoes or _has_weight_in_git(canary):
         return None
     writer = canary.controller if canary.has_controller else "Pullback"
@@ -155,7 +165,8 @@ def _examine_pause(owner: FieldOwner | None) -> Finding | None:
 
 
 def _describe_rule(canary: Canary, owner: FieldOwner, group: str, fields: tuple[str, ...]) -> str:
-    """A rule that is only added in the cluster does not last if another object defines the owner."""
+    """Says which ignore rule to add, and where. A rule that is only added in the cluster does not last if another
+    object defines the owner."""
     place = f"{owner.owner}"
     if owner.defined_by.startswith("ApplicationSet"):
         place = f"spec.template of {owner.defined_by}"

@@ -50,7 +50,7 @@ from daemon.util.parsing.text import without_credentials
 _MIN_VERSIONS = {"Prometheus": (2, 42), "Alertmanager": (0, 25)}
 _VERSION = re.compile(r"(\d+)\.(\d+)")
 _VICTORIAMETRICS = {"version": "2.24.0"}
-"""The complete build information of each of its releases."""
+"""The complete build information that each release of VictoriaMetrics reports."""
 _CONNECT_TIMEOUT_SECONDS = 5.0
 _MAX_BODY_BYTES = 16 * 1024 * 1024
 _MAX_SHOWN_CHARACTERS = 300
@@ -61,21 +61,21 @@ _MAX_SHOWN_CHARACTERS = 300
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Answer:
-    """``status`` is 0 if there is no answer. Then ``problem`` is set."""
+    """The result of an HTTP request. If there is no answer, ``status`` is 0 and ``problem`` is set."""
 
     status: int
     text: str = ""
     location: str = ""
     problem: str = ""
     is_unresolved: bool = False
-    """The host name does not exist here."""
+    """Whether the request failed because the host name does not exist here."""
 
     @property
     def error(self) -> str:
         return self.problem or f"HTTP {self.status}"
 
     def json(self) -> dict[str, Any]:
-        """Empty if the body is not a JSON object."""
+        """The body as a JSON object. Empty if it is not one."""
         try:
             found = json.loads(self.text)
         except ValueError, RecursionError:
@@ -90,7 +90,7 @@ async def get(
     *,
     tls: ssl.SSLContext | bool = True,
 ) -> Answer:
-    """Follows no redirect, and raises no error."""
+    """Sends a GET request. Follows no redirect, and returns a failure in the ``Answer`` instead of raising it."""
     try:
         async with session.get(url, headers=headers, ssl=tls, allow_redirects=False) as response:
             body, _ = await http_responses.read_body(response, _MAX_BODY_BYTES)
@@ -131,6 +131,7 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
                 "set alert_polling.alertmanager_urls, or pass its configuration with --alertmanager",
             )
         )
+
     prometheus_documents: list[Document] = []
     series: rule_series.Series = {}
     urls = dict.fromkeys(filter(None, (settings.gates.prometheus_url, settings.proof.prometheus_url)))
@@ -148,6 +149,7 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
             findings += await _examine_clusters(api)
         if url == settings.proof.prometheus_url:
             findings += await _examine_known_metrics(settings, api) or await _examine_metrics(settings.proof, api)
+
     if not urls:
         findings.append(
             not_checked(
@@ -163,10 +165,11 @@ async def read_documents(settings: Settings, session: aiohttp.ClientSession, con
 async def _read_alertmanager(
     url: str, settings: Settings, session: aiohttp.ClientSession
 ) -> tuple[list[Document], list[Finding], int]:
-    """The configuration, findings, and the number of replicas in its cluster."""
+    """Reads one Alertmanager. Returns its configuration, findings, and the number of replicas in its cluster."""
     polling = settings.alert_polling
     if unread := _examine_pod_files("alert_polling", dict(polling)):
         return [], unread, 0
+
     try:
         headers = polling.access.read_headers("Alertmanager")
         tls = polling.access.read_tls("Alertmanager")
@@ -184,6 +187,7 @@ async def _read_alertmanager(
             ],
             0,
         )
+
     answer = await get(session, f"{url}/api/v2/status", headers, tls=tls)
     status = answer.json()
     finding = _examine_answer("Alertmanager", url, answer, _read_text(status, "versionInfo", "version"))
@@ -193,7 +197,7 @@ async def _read_alertmanager(
 
 
 async def _get_from_prometheus(api: PrometheusApi, path: str, parameters: Mapping[str, str] | None = None) -> Answer:
-    """Raises no error."""
+    """Sends a GET request to the API of Prometheus. Returns a failure in the ``Answer`` instead of raising it."""
     try:
         response = await api.send("GET", path, parameters or {}, _MAX_BODY_BYTES)
     except errors.ExternalError as error:
@@ -210,6 +214,7 @@ async def _read_prometheus(url: str, api: PrometheusApi) -> tuple[list[Document]
         answer = await _get_from_prometheus(api, "query", {"query": "1"})
     if answer.status != 200:
         return [], [_examine_answer("Prometheus", url, answer, "")]
+
     shown = hide_credentials(url)
     found = []
     if answer.json().get("data") != _VICTORIAMETRICS:  # its configuration says nothing about rules and alerts
@@ -225,6 +230,7 @@ async def _read_prometheus(url: str, api: PrometheusApi) -> tuple[list[Document]
                 "prometheus/not-checked", shown, "the server does not show its scrape interval and its Alertmanagers"
             )
         )
+
     rules = await _get_from_prometheus(api, "rules")
     if rules.status != 200:
         findings.append(
@@ -277,6 +283,7 @@ def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Findin
             expected="200",
             fix="check the URL, including its path prefix",
         )
+
     parsed = _VERSION.search(version)
     minimum = _MIN_VERSIONS[name]
     if parsed and (int(parsed[1]), int(parsed[2])) < minimum:
@@ -288,6 +295,7 @@ def _examine_answer(name: str, url: str, answer: Answer, version: str) -> Findin
             expected=expected,
             fix="install a newer version",
         )
+
     reached = f"{name} {version or '(unknown version)'}"
     if not cluster_state.runs_in_pod():
         reached += f" answers this command, but a policy can refuse the daemon; try {cluster_state.RUN_IN_POD}"
@@ -330,7 +338,10 @@ async def _examine_clusters(api: PrometheusApi) -> list[Finding]:
 
 
 async def _examine_known_metrics(settings: Settings, api: PrometheusApi) -> list[Finding]:
-    """The default query is for Istio, but the proof then also uses any other known metric. Empty for an own query."""
+    """Reports whether Prometheus has any known metric of requests. Returns nothing if the proof has a custom query.
+
+    The default query is for Istio, but with it the proof also uses any other known metric.
+    """
     if settings.proof.prometheus_query != ProofSettings().prometheus_query:
         return []
     query = families.select_any_counter(settings.detection.families)
@@ -346,12 +357,13 @@ async def _examine_known_metrics(settings: Settings, api: PrometheusApi) -> list
 
 
 async def _examine_metrics(proof: ProofSettings, api: PrometheusApi) -> list[Finding]:
-    """The metrics with which the daemon proves that a canary gets no traffic."""
+    """Checks that Prometheus has the metrics with which the daemon proves that a canary gets no traffic."""
     where = "proof.prometheus_query"
     findings = []
     names = metric_names(proof.prometheus_query)
     if not names:
         return [not_checked("endpoints/metric-unknown", where, "the query is not PromQL, or names no metric")]
+
     for name in names:
         answer = await _get_from_prometheus(api, "label/__name__/values", {"match[]": select_metric(name)})
         if answer.is_unresolved:
@@ -382,7 +394,7 @@ async def _examine_metrics(proof: ProofSettings, api: PrometheusApi) -> list[Fin
 
 
 def _parse_config(source: str, text: str) -> list[Document]:
-    """Empty if the text is not a YAML mapping."""
+    """Parses a configuration that a server shows. Empty if the text is not a YAML mapping."""
     try:
         return [one for one in documents.parse_yaml(source, text) if isinstance(one.data, Mapping)]
     except errors.ConfigurationError:
@@ -397,7 +409,7 @@ def _read_text(answer: Mapping[str, Any], *path: str) -> str:
 
 
 async def examine_notifiers(settings: Settings) -> list[Finding]:
-    """Validates their options, and opens a connection to their hosts."""
+    """Validates the options of each notifier, and opens a connection to its host."""
     channels = settings.notices.channels.items()
     return list(await asyncio.gather(*(_examine_notifier(name, given) for name, given in channels)))
 
@@ -417,6 +429,7 @@ async def _examine_notifier(name: str, given: Mapping[str, Any]) -> Finding:
             expected="valid options, and readable secret files",
             fix="correct the named field, or run this command in the pod of the daemon, which has the secrets",
         )
+
     ((_, parsed),) = entries.values()
     url = str(getattr(parsed, "url", "") or getattr(parsed, "api_url", ""))
     if not url:
@@ -430,6 +443,7 @@ async def _examine_host(where: str, url: str) -> Finding:
     port = parts.port or (443 if parts.scheme == "https" else 80)
     if parts.scheme in urllib.request.getproxies() and not urllib.request.proxy_bypass(host):
         return not_checked("channels/not-checked", where, f"{host} is behind a proxy: only a message could test it")
+
     try:
         _, writer = await asyncio.wait_for(asyncio.open_connection(host, port), _CONNECT_TIMEOUT_SECONDS)
     except (OSError, TimeoutError) as error:
@@ -445,6 +459,7 @@ async def _examine_host(where: str, url: str) -> Finding:
             expected="a connection",
             fix="check the host name, the NetworkPolicy and the firewall",
         )
+
     writer.close()
     with contextlib.suppress(OSError, TimeoutError):  # the connection has already proved what is examined
         await asyncio.wait_for(writer.wait_closed(), 1)
@@ -503,6 +518,7 @@ async def examine_daemon(settings: Settings, session: aiohttp.ClientSession, url
                 fix="correct the reported problem",
             )
         )
+
     metrics = await get(session, metrics_url)
     if metrics.status != 200:
         findings.append(
@@ -540,6 +556,7 @@ def _examine_ages(where: str, metrics: str, settings: Settings) -> Iterator[Find
         )
     elif not stale:
         yield ok("daemon/watches", where, f"{len(ages)} watches; oldest message {max(ages.values()):.0f} s ago")
+
     watchdog = _WATCHDOG_AGE.search(metrics)
     timeout = settings.policy.watchdog_timeout
     if watchdog and settings.policy.watchdog_alertname and not float(watchdog["age"]) <= timeout:
@@ -560,7 +577,10 @@ _EXPECTED_STATUSES = frozenset({401, 403, 405})
 
 
 async def examine_webhook_endpoints(documents: Sequence[Document], session: aiohttp.ClientSession) -> list[Finding]:
-    """Sends a GET only to the webhooks of Pullback, which answers 405. In other services, it could have effects."""
+    """Checks that the webhooks of Canaries which are meant for Pullback reach it.
+
+    Only those get a GET, to which Pullback answers 405. In other services, a request could have effects.
+    """
     locations: dict[str, str] = {}
     others = 0
     for canary in canaries.read_canaries(documents):
@@ -582,6 +602,7 @@ async def _examine_webhook_url(session: aiohttp.ClientSession, url: str, where: 
     without_credentials = urllib.parse.urlunsplit(parts._replace(netloc=parts.netloc.rpartition("@")[2]))
     answer = await get(session, without_credentials)
     shown = hide_credentials(url)
+
     if answer.problem:
         return warn(
             id="hooks/unreachable",

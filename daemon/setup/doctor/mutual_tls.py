@@ -30,10 +30,14 @@ def is_in_mesh(pod: Json) -> bool:
 
 
 def refuses_plaintext(pod: Json, port: int, policies: Sequence[Json], root_namespace: str) -> bool:
-    """The narrowest policy with a mode decides: that of the port, the workload, the namespace, or the mesh."""
+    """Whether Istio requires mTLS on this port of the pod.
+
+    The narrowest policy with a mode decides: that of the port, the workload, the namespace, or the mesh.
+    """
     excluded = at(pod, "metadata", "annotations", "traffic.sidecar.istio.io/excludeInboundPorts") or ""
     if not is_in_mesh(pod) or str(port) in excluded.replace(" ", "").split(","):
         return False
+
     namespace = at(pod, "metadata", "namespace")
     labels = string_map(at(pod, "metadata", "labels"))
 
@@ -54,12 +58,16 @@ def refuses_plaintext(pod: Json, port: int, policies: Sequence[Json], root_names
 async def examine(
     settings: Settings, client: KubernetesClient, store: Store, canaries: Sequence[Canary], urls: Iterable[str]
 ) -> list[Finding]:
-    """``urls`` are those that the daemon calls. Empty without Istio, and if the user may not read its policies."""
+    """Reports each connection from or to Pullback that STRICT mTLS refuses. ``urls`` are those that the daemon calls.
+
+    Returns nothing without Istio, or if the user may not read its policies.
+    """
     try:
         policies, _ = await client.list(_POLICIES)
         own = await _find_pod(client, settings.lease.namespace or None, {_NAME: "pullback"}) if policies else None
         if own is None:
             return []
+
         root = settings.kubernetes.istio_root_namespace
         refused = []
         if not is_in_mesh(own):
@@ -73,6 +81,7 @@ async def examine(
                     refused.append(f"{name.title()} to Pullback")
     except errors.ExternalError:
         return []
+
     fix = _ADMIT if is_in_mesh(own) else _JOIN
     return [
         warn(
@@ -89,7 +98,8 @@ async def examine(
 async def _find_targets(
     settings: Settings, client: KubernetesClient, store: Store, canaries: Sequence[Canary], urls: Iterable[str]
 ) -> AsyncIterator[tuple[str, Json, int]]:
-    """Name, pod and port. The metrics of a sidecar need no mTLS."""
+    """Yields the name, pod and port of each target that the daemon calls. The metrics of a sidecar are left out,
+    because they need no mTLS."""
     for url in map(yarl.URL, dict.fromkeys(filter(None, urls))):
         for found in (await port_forward.find_pods_at(client, url))[:1]:
             yield f"{url.host}:{url.port}", await client.get(PODS, found.namespace, found.pod), found.port

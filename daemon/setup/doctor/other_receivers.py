@@ -18,11 +18,15 @@ _UNRELATED = [{"alertname": "DatabaseDown", "severity": severity} for severity i
 
 
 def examine(document: Document, alerts: Sequence[tuple[str, Mapping[str, str]]], *, polls: bool) -> Iterator[Finding]:
-    """``alerts`` are the names and labels of the alerts that Pullback must receive."""
+    """Reports alerts that Pullback's routes take from other receivers, and a drill that would notify people.
+
+    ``alerts`` are the names and labels of the alerts that Pullback must receive.
+    """
     config = document.data
     where = document.locate("route")
     if not isinstance(config["route"], Mapping):
         return
+
     before = {"route": _without_pullback(config["route"], config)}
     discarding = _DISCARDING - alert_routing.find_notifying_receivers(config)
 
@@ -55,6 +59,7 @@ def examine(document: Document, alerts: Sequence[tuple[str, Mapping[str, str]]],
             expected="the same receivers as without Pullback",
             fix=f"`continue: true`, and this last route: {_LAST_ROUTE}",
         )
+
     if not polls or alert_delivery.find_own_receivers(config):  # else the drill silences its alert
         yield from _examine_drill(document)
 
@@ -74,7 +79,7 @@ def _examine_drill(document: Document) -> Iterator[Finding]:
 
 
 def _without_pullback(route: Mapping[str, Any], config: Mapping[str, Any]) -> Mapping[str, Any]:
-    """The tree without the branches that lead to Pullback and notify nobody else."""
+    """The routing tree without the branches that lead to Pullback and notify nobody else."""
     pullback = alert_routing.find_pullback_receivers(config)
     notifying = alert_routing.find_notifying_receivers(config)
 

@@ -9,7 +9,7 @@ from daemon.monitoring.alertmanager import alert_delivery
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ProbeRoute:
-    """``labels`` are those with which the alert reaches the fewest people."""
+    """Where Alertmanager would send a test alert. With ``labels``, the alert reaches the fewest people."""
 
     labels: Mapping[str, str]
     has_receiver: bool

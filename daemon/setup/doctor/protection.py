@@ -27,6 +27,7 @@ def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: b
                 expected="that a rollback takes the build from users",
                 fix=step.text,
             )
+
         if found.signals:
             yield ok("protection/protected", where, _describe(found))
         elif not protection.is_expected(canary):
@@ -39,6 +40,7 @@ def examine(canaries: Iterable[Canary], now: datetime.datetime, *, is_running: b
             yield fail(
                 id="protection/missing", where=where, observed=found.detail, expected="a working signal", fix=found.fix
             )
+
     if others:
         reason = f"Pullback has no evidence about {abridge(others, 1)}"
         yield not_checked("protection/not-checked", "cluster", reason, f"pullback protect {others[0]}")
@@ -53,7 +55,10 @@ def _describe(found: protection.ProtectionState) -> str:
 
 
 def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:
-    """Without any channel for people, it concerns only canaries whose protection somebody expects."""
+    """Reports the canaries of whose rollback nobody would be notified.
+
+    Without any channel for people, it reports only canaries whose protection somebody expects.
+    """
     has_channels = any(one.get("kind") != "kubernetes-events" for one in settings.notices.channels.values())
     canaries = (one for one in store.canaries() if not one.is_drill and (has_channels or protection.is_expected(one)))
     if silent := sorted(one.ref for one in canaries if not settings.recipients(one, store.workload(one))):
@@ -68,7 +73,10 @@ def examine_recipients(settings: Settings, store: Store) -> Iterator[Finding]:
 
 
 def examine_webhook_calls(store: Store, now: datetime.datetime, *, is_running: bool) -> Iterator[Finding]:
-    """``is_running``: a replica of the daemon is active. Without one, Flagger is not to blame."""
+    """Reports the canaries for which Flagger's webhook calls do not arrive.
+
+    ``is_running`` says that a replica of the daemon is active. Without one, Flagger is not to blame.
+    """
     for canary in store.canaries():
         workloads = store.workloads(canary.workload_namespace)
         if found := find_silence(canary, workloads, store.revisions(canary.ref), now):
@@ -83,7 +91,8 @@ def examine_webhook_calls(store: Store, now: datetime.datetime, *, is_running: b
 
 
 def relax_budget(findings: Sequence[Finding]) -> list[Finding]:
-    """Slow alerts are no failure if each canary that should be protected is."""
+    """Turns the failure ``budget/over`` into a warning if each canary that should be protected is. Slow alerts are then
+    no failure."""
     states = {one.id for one in findings if one.id.startswith("protection/")}
     return [
         dataclasses.replace(one, severity=FindingSeverity.WARN)

@@ -23,6 +23,7 @@ def unquote(found: Sequence[Document]) -> tuple[list[Document], list[Finding]]:
             return [convert(document, one, (*path, index), field) for index, one in enumerate(value)]
         if not (isinstance(value, str) and _NUMERIC_FIELD.fullmatch(field) and _NUMBER.fullmatch(value)):
             return value
+
         observed = f'{field} is the text "{value}"'
         findings.append(
             warn(

@@ -36,16 +36,17 @@ def examine_routes(
     other_writer: str = "",
     shared_paths: Mapping[RouteRef, frozenset[str]] | None = None,
 ) -> list[Finding]:
-    """Examines each object by itself.
+    """Examines each route object by itself.
 
-    ``other_writer`` names what changes the weights in a rollback, if it is not Pullback. It changes weights only.
-    ``shared_paths``: see ``DocumentStore.find_shared_paths``.
+    ``other_writer`` names what changes the weights in a rollback, if it is not Pullback. Such a writer changes weights
+    only. ``shared_paths`` comes from ``DocumentStore.find_shared_paths``.
     """
     findings = [
         *_find_duplicate_hosts(documents),
         *_find_duplicate_objects(documents),
         *_find_missing_subsets(documents),
     ]
+
     for document in documents:
         if document.kind not in _KINDS_WITH_RULE_CHECKS:
             continue
@@ -75,6 +76,7 @@ def _find_duplicate_hosts(documents: Sequence[Document]) -> Iterator[Finding]:
             for gateway in list_texts(spec, "gateways") or (_MESH_GATEWAY,):
                 key = (namespace, f"{host} at gateway {gateway}")
                 objects_by_host[key].setdefault((document.namespace, document.name), document)
+
     for (_, host), objects in sorted(objects_by_host.items()):
         if len(objects) > 1:
             names = [f"{namespace}/{name}".strip("/") for namespace, name in objects]
@@ -107,7 +109,8 @@ def _find_duplicate_objects(documents: Sequence[Document]) -> Iterator[Finding]:
 
 
 def _find_missing_subsets(documents: Sequence[Document]) -> Iterator[Finding]:
-    """Only for hosts that have a DestinationRule among the documents."""
+    """Reports subsets that no DestinationRule defines, only for hosts that have a DestinationRule among the
+    documents."""
     subsets: defaultdict[str, set[str]] = defaultdict(set)
     for document in documents:
         spec = mapping(document.data.get("spec")) if document.kind == "DestinationRule" else {}
@@ -115,6 +118,7 @@ def _find_missing_subsets(documents: Sequence[Document]) -> Iterator[Finding]:
         if isinstance(listed, list):
             host = str(spec.get("host")).partition(".")[0]
             subsets[host] |= {str(mapping(one).get("name")) for one in listed}
+
     for document in documents:
         for path, _, entries in _iterate_rules(document) if document.kind == "VirtualService" else ():
             for index, entry in enumerate(entries):
@@ -135,7 +139,7 @@ def _find_missing_subsets(documents: Sequence[Document]) -> Iterator[Finding]:
 
 
 def _iterate_rules(document: Document) -> Iterator[tuple[Path, Mapping[str, Any], list[Mapping[str, Any]]]]:
-    """Path, body and destinations of each rule, for Istio and the Gateway API."""
+    """Yields the path, body and destinations of each rule of a route object of Istio or the Gateway API."""
     spec = mapping(document.data.get("spec"))
     is_istio = document.kind == "VirtualService"
     for section in _VIRTUAL_SERVICE_SECTIONS if is_istio else ("rules",):
@@ -182,7 +186,10 @@ def _examine_rules(
 
 
 def _examine_weights(where: str, entries: Sequence[Mapping[str, Any]], stable: frozenset[Backend]) -> Iterator[Finding]:
-    """``stable`` are the backends that the daemon takes for the stable version, whatever their names are."""
+    """Checks that the weights of a rule add up to 100, and that the stable version is among its destinations.
+
+    ``stable`` are the backends that the daemon takes for the stable version, whatever their names are.
+    """
     weights = [one.get("weight") for one in entries]
     numbers = [one for one in weights if isinstance(one, int)]
     if len(numbers) == len(weights) and sum(numbers) != 100:
@@ -193,6 +200,7 @@ def _examine_weights(where: str, entries: Sequence[Mapping[str, Any]], stable: f
             expected="100, so that weights are percentages",
             fix="stable weight = 100 - canary weight",
         )
+
     names = [list(filter(None, (backend.service, backend.subset))) for backend in stable]
     if not any(_is_stable(entry) or list(_iterate_names(entry)) in names for entry in entries):
         yield fail(
@@ -208,7 +216,7 @@ def _examine_weights(where: str, entries: Sequence[Mapping[str, Any]], stable: f
 def _examine_single_destination(
     where: str, name: str, body: Mapping[str, Any], *, is_closed: bool, other_writer: str
 ) -> Finding:
-    """The weight of a single destination has no effect."""
+    """Judges a rule whose only destination is the canary. The weight of a single destination has no effect."""
     requests = "matching requests" if body.get("match") or body.get("matches") else "all requests"
     observed = f"{name} sends {requests} only to the canary"
     if is_closed:
@@ -267,7 +275,7 @@ def _report_open_path(where: str, path: str, fix: str) -> Finding:
 
 
 def _find_foreign_backends(document: Document) -> Iterator[Finding]:
-    """Backends of the Gateway API that are not Services: the daemon does not know their pods."""
+    """Reports canary backends of the Gateway API that are not Services. The daemon does not know their pods."""
     for path, _, entries in _iterate_rules(document) if document.kind in _GATEWAY_KINDS else ():
         for index, entry in enumerate(entries):
             kind = entry.get("kind") or "Service"
@@ -318,13 +326,14 @@ def _is_canary(entry: Mapping[str, Any]) -> bool:
 
 
 def _is_stable(entry: Mapping[str, Any]) -> bool:
-    """Many applications use the plain name for the stable version."""
+    """Whether a destination looks like the stable version. A plain name counts, because many applications use it for
+    stable."""
     names = list(_iterate_names(entry))
     return any(map(is_stable_name, names)) or (len(names) == 1 and not _is_canary(entry))
 
 
 def _iterate_names(entry: Mapping[str, Any]) -> Iterator[str]:
-    """The short name of the Service, and the subset if there is one."""
+    """Yields the short name of a destination's Service, and its subset if there is one."""
     destination = entry.get("destination")
     if isinstance(destination, Mapping):
         yield field_text(destination, "host").partition(".")[0]
@@ -359,6 +368,7 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
     # Before the first release, and in files, the route objects that the controller creates can be missing.
     is_supported = not canary.traffic.unread if canary.traffic else canary.provider in {"", *FLAGGER_PROVIDERS}
     can_be_missing = is_supported and bool(canary.services) and not (store.is_complete and canary.revision)
+
     if not canary.has_router:
         yield warn(
             id="canary/unsupported-provider",
@@ -379,6 +389,7 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
         )
     elif not controller.traits.uses_gates:
         yield ok("canary/found", document.locate(), f"canary of {canary.controller}, with routes of {canary.provider}")
+
     if canary.dynamic_stable_scale:
         yield warn(
             id="canary/dynamic-stable-scale",
@@ -389,6 +400,7 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
             expected="enough stable pods for all traffic until the release ends",
             fix="remove dynamicStableScale, or accept the delay",
         )
+
     for field in canary.blocking_fields:
         versions = " (unless Argo Rollouts has its fix 4900)" if field == "abortScaleDownDelaySeconds" else ""
         yield warn(
@@ -404,7 +416,8 @@ def _examine_provider(canary: Canary, document: Document, store: DocumentStore) 
 
 
 def _find_open_paths(canary: Canary, store: DocumentStore) -> Iterator[Finding]:
-    """For the kinds whose rules ``examine_routes`` does not read, such as Ingress."""
+    """Reports paths that a rollback leaves open, in the kinds whose rules ``examine_routes`` does not read, such as
+    Ingress."""
     for route in store.store.routes(canary):
         if route.ref.kind in _KINDS_WITH_RULE_CHECKS:
             continue
@@ -421,16 +434,21 @@ _SETTING = "kubernetes.namespaces"
 async def examine_unwatched(
     settings: Settings, client: KubernetesClient, documents: Sequence[Document], context: DoctorContext
 ) -> list[Finding]:
-    """Lists the routes of the whole cluster with the permissions of the caller."""
+    """Reports routes that lead to a canary from namespaces that Pullback does not watch.
+
+    It lists the routes of the whole cluster with the permissions of the caller.
+    """
     watched = frozenset(settings.kubernetes.namespaces)
     if not watched:
         return []
+
     unwatched, refused = await _list_unwatched(settings, client, watched)
     # During a rollback, only its record can show that the routes belong to a canary.
     view = build_cluster_view(settings, client, Dependencies())
     await load_objects(view, settings, client, about=NO_CANARY)
     described = DocumentStore(documents, context, is_complete=True).store.canaries()
     canaries = {one.ref: one for one in (*described, *view.store.canaries())}.values()
+
     findings = [
         warn(
             id="routes/not-watched",
@@ -455,7 +473,7 @@ async def examine_unwatched(
 async def _list_unwatched(
     settings: Settings, client: KubernetesClient, watched: frozenset[str]
 ) -> tuple[list[Route], list[str]]:
-    """The routes, and the kinds that the caller may not list."""
+    """Returns the routes outside the watched namespaces, and the kinds that the caller may not list."""
     found: list[Route] = []
     refused: list[str] = []
     for kind in ROUTE_KINDS.values():

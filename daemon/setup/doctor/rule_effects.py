@@ -25,7 +25,7 @@ from daemon.setup.doctor.examination import DoctorContext, Finding, fail, not_ch
 from daemon.setup.doctor.rule_series import label_alert
 
 _MAX_ALERTS = 1000
-"""Of one rule. Each of them is tried with the canaries of its namespace."""
+"""The most alerts of one rule that are examined. Each of them is tried with the canaries of its namespace."""
 _ANY_VALUE = frozenset({"", ".*", ".+"})
 _EXPECTED = "an alert that says which canary fails"
 
@@ -38,13 +38,13 @@ class _Effect:
     action: AlertAction
     labels: Mapping[str, str]
     needs_protection: bool
-    """Only polling brings it to Pullback."""
+    """Whether only polling brings the alert to Pullback, so that it acts only on protected canaries."""
     stopped: set[CanaryRef] = dataclasses.field(default_factory=set)
     doubted: dict[CanaryRef, str] = dataclasses.field(default_factory=dict)
-    """The canaries that it only holds, with the reason."""
+    """The canaries that the alert only holds, with the reason."""
     unprotected: list[Canary] = dataclasses.field(default_factory=list)
     reasons: dict[CanaryRef, str] = dataclasses.field(default_factory=dict)
-    """Why it misses a canary of its namespace."""
+    """Why the alert misses a canary of its namespace, for each such canary."""
 
     def add(self, canary: Canary, match: CorrelationResult, *, is_given: bool) -> None:
         if match.ref != canary.ref:
@@ -58,13 +58,13 @@ class _Effect:
 
 
 def is_previewed(rule: AlertingRule, context: DoctorContext) -> bool:
-    """Whether it is a rule for canaries that Pullback can read, and acts on."""
+    """Whether the rule is one for canaries that Pullback can read and acts on."""
     action = context.find_action(rule.fixed_labels) or AlertAction.IGNORE
     return action is not AlertAction.IGNORE and rule.name.startswith(CANARY_ALERT_PREFIX) and bool(rule.expression)
 
 
 class RuleEffects:
-    """It changes which canaries of the store count as active for alerts."""
+    """Tries the alert of each rule on the canaries of a store. It changes which of them count as active for alerts."""
 
     def __init__(self, store: DocumentStore, context: DoctorContext) -> None:
         self._context = context
@@ -86,8 +86,10 @@ class RuleEffects:
                 by_series.append((rule, deciding, self._list_alerts(effect)))
             else:
                 effects.append(effect)
+
         self._try_canaries([*effects, *(*alerts for _, _, alerts in by_series)])
         findings = [*filter(None, map(self._find_problem, effects)), *self._list_results(effects)]
+
         undecided = {}
         for rule, deciding, alerts in by_series:
             if finding := self._judge_series(alerts):
@@ -107,7 +109,7 @@ class RuleEffects:
         return findings
 
     def _list_alerts(self, effect: _Effect) -> list[_Effect]:
-        """One for each series of the rule that the correlation can tell from the others."""
+        """Builds an alert for each series of the rule that the correlation can tell from the others."""
         rule = effect.rule
         alerts = {}
         for series in self._context.series.get(rule.query, ()):
@@ -121,7 +123,7 @@ class RuleEffects:
         return list(alerts.values())[:_MAX_ALERTS]
 
     def _judge_series(self, alerts: Sequence[_Effect]) -> Finding | None:
-        """What the alerts of one rule stop. None if none of them leads to a canary."""
+        """Reports what the alerts of one rule stop. Returns None if none of them leads to a canary."""
         stopped = set[CanaryRef]().union(*(one.stopped for one in alerts))
         doubted = {ref: (one, why) for one in alerts for ref, why in one.doubted.items() if ref not in stopped}
         if not (stopped or doubted):
@@ -140,7 +142,7 @@ class RuleEffects:
         )
 
     def _describe_unknown(self, rule: AlertingRule, known: Mapping[str, str]) -> str:
-        """What decides about the canary, and is unknown until the alert fires. Empty if there is nothing."""
+        """Names what decides about the canary and is unknown until the alert fires. Empty if there is nothing."""
         if not rule.result_labels.is_exact:
             return "the labels of its series decide"
         given = (*rule.labels, *rule.result_labels.names)
@@ -155,12 +157,16 @@ class RuleEffects:
         return bool(reader.kind(label) or reader.is_namespace(label) or is_of_pods)
 
     def _is_version(self, label: str, value: str) -> bool:
-        """The version of the next release is unknown."""
+        """Whether the label names a specific version, and not a role or any value. The version of the next release is
+        unknown."""
         reader = self._index.reader
         return reader.kind(label) is Kind.VERSION and value not in _ANY_VALUE and not reader.role(label, value)
 
     def _try_canaries(self, effects: Sequence[_Effect]) -> None:
-        """A rule that names its canary needs no trial, so the work does not grow with rules times canaries."""
+        """Records in each effect what its alert does to each canary while that canary is the only active one.
+
+        A rule that names its canary needs no trial, so the work does not grow with rules times canaries.
+        """
         by_namespace = defaultdict[str, list[_Effect]](list)
         for effect in effects:
             match = self._correlate(effect)
@@ -205,6 +211,7 @@ class RuleEffects:
                 expected="",
                 fix=protect_command(effect.unprotected[0]),
             )
+
         match = self._correlate(effect)
         if effect.reasons:
             ref, why = min(effect.reasons.items())
@@ -238,7 +245,7 @@ class RuleEffects:
         return None
 
     def _can_match_none(self, effect: _Effect, match: CorrelationResult) -> bool:
-        """Whether it is about stable, the controller, or only about objects by which no canary can be found."""
+        """Whether the alert is about stable, the controller, or only about objects by which no canary can be found."""
         if match.reason in {Reason.NAMES_STABLE, Reason.CONTROLLER_STATE}:
             return True
         reader = self._index.reader
@@ -247,13 +254,14 @@ class RuleEffects:
         return kinds == {Kind.OTHER} and not match.names_nothing
 
     def _advise(self, effect: _Effect, ref: CanaryRef) -> str:
-        """Names the labels only if they would settle it."""
+        """Says how to change the rule so that it stops this canary. Suggests labels only if they would settle it."""
         if self._correlate(effect, namespace=ref.namespace, canary=ref.name).ref != ref:
             return "let the rule measure the requests of the canary's pods, and name no other pods"
         return f"if the rule measures {ref}, add the labels `namespace: {ref.namespace}` and `canary: {ref.name}`"
 
     def _list_results(self, effects: Sequence[_Effect]) -> Iterator[Finding]:
-        """The rules of one name share a line, because there can be one for each canary."""
+        """Yields a finding for the rules that stop canaries. Rules of one name share a line, because there can be one
+        for each canary."""
         groups = defaultdict[tuple[str, AlertAction], list[_Effect]](list)
         for effect in effects:
             if effect.stopped and not effect.doubted:
@@ -265,7 +273,10 @@ class RuleEffects:
             yield ok("rules/stops", group[0].rule.locate(), self._describe(group) + advice)
 
     def _describe(self, group: Sequence[_Effect], rest: str = "miss") -> str:
-        """``rest`` is the verb for the canaries that no alert stops or holds. Without it, they are left out."""
+        """Says which canaries the alerts of a group would roll back, only hold, or miss.
+
+        ``rest`` is the verb for the canaries that no alert stops or holds. If it is empty, they are left out.
+        """
         stopped = set[CanaryRef]().union(*(one.stopped for one in group))
         doubted = set[CanaryRef]().union(*(one.doubted for one in group))
         verb = "roll back" if group[0].action is AlertAction.ROLLBACK else "only hold"

@@ -21,7 +21,7 @@ type Series = Mapping[str, Sequence[Mapping[str, str]]]
 _PAST = "[6h:10m]"
 _PARALLEL_QUERIES = 4
 _MAX_SECONDS = 20.0
-"""For all queries together. A person waits, and a cluster can have rules for each of its canaries."""
+"""The time limit for all queries together. A person waits, and a cluster can have rules for each of its canaries."""
 _TOKEN = re.compile(
     rf"{STRING}|(?P<comment>{COMMENT})|(?P<matchers>\{{(?:{STRING}|{COMMENT}|[^}}])*+\}})"
     r"|(?P<comparison>[=!<>]=|[<>])(?:\s*+bool\b)?"
@@ -31,7 +31,10 @@ _LABEL_TEMPLATE = re.compile(r"\{\{-?\s*(?:\$labels|\.Labels)\.(\w+)\s*-?\}\}")
 
 
 async def read_series(api: PrometheusApi, rules: Sequence[AlertingRule]) -> Series:
-    """A query has no entry if it fails or comes too late, or if its series give the alert no label."""
+    """Asks Prometheus for the labels of the results of each rule's query.
+
+    A query has no entry if it fails or comes too late, or if its series give the alert no label.
+    """
     turns = asyncio.Semaphore(_PARALLEL_QUERIES)
     found = {}
 

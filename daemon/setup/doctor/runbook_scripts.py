@@ -29,7 +29,7 @@ def find_weight_command(script: Script) -> str:
 
 
 def split_commands(script: Script) -> Iterator[tuple[int, str]]:
-    """Each command with its first line. Continued lines are joined, and comments are left out."""
+    """Yields each command of the script with its first line. Continued lines are joined, and comments are left out."""
     first_line = 0
     command = ""
     for number, line in enumerate(script.text.splitlines(), script.line):
@@ -58,6 +58,7 @@ def _examine_command(where: str, command: str) -> Iterator[Finding]:
             expected="a single write to the route, without waiting",
             fix="pullback rollback NAME -n NAMESPACE --reason …" if is_rollback else "let Flagger change the weights",
         )
+
     if found := _DELETES_PODS.search(command):
         yield fail(
             id="runbook/delete-pods",
@@ -66,6 +67,7 @@ def _examine_command(where: str, command: str) -> Iterator[Finding]:
             expected="a weight of 0, and a workload that is scaled down after Flagger reports Failed",
             fix="Pullback does this. Without it, after Failed: kubectl scale deployment NAME -n NAMESPACE --replicas=0",
         )
+
     if _REMOVES_STABLE.search(command):
         yield warn(
             id="runbook/stable-scaled-down",
@@ -74,6 +76,7 @@ def _examine_command(where: str, command: str) -> Iterator[Finding]:
             expected="stable pods until the new version is promoted",
             fix="let Flagger promote the canary, and keep the primary",
         )
+
     if _CALLS_SLACK.search(command) and not _CONTENT_TYPE.search(command):
         yield warn(
             id="runbook/slack-json",

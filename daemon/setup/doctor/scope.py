@@ -20,7 +20,7 @@ _MAX_NAMES = 5
 
 
 def add_facts(context: DoctorContext, found: Sequence[Document]) -> DoctorContext:
-    """The context with what the documents say about labels of alerts, and about replicas of Alertmanager."""
+    """Returns the context with what the documents say about labels of alerts, and about replicas of Alertmanager."""
     external: dict[str, str] = {}
     replicas = context.alertmanager_replicas
     for document in found:
@@ -58,6 +58,7 @@ def examine_inputs(found: Sequence[Document], *, has_scripts: bool) -> Iterator[
             expected=expected,
             fix="check the names of the files, and the field kind",
         )
+
     rules = next(filter(_has_rules, found), None)
     routes = next(filter(alertmanager_config.is_configuration, found), None)
     if rules and not routes:
@@ -94,7 +95,7 @@ def _is_known(document: Document) -> bool:
 
 
 def select_rules(rules: Rules, found: Sequence[Document], context: DoctorContext) -> tuple[Rules, list[Finding]]:
-    """The rules about canaries, and findings about the selection."""
+    """Returns the rules about canaries, and findings about the selection."""
     configs = list(filter(alertmanager_config.is_configuration, found))
     selected = []
     routed = []
@@ -113,6 +114,7 @@ def select_rules(rules: Rules, found: Sequence[Document], context: DoctorContext
             routed.append(rule)
         else:
             others.append(rule)
+
     source = next((one.source for one in found if _has_rules(one)), "")
     findings = list(_examine_actions(selected, "" if routed else source, context))
     if routed:
@@ -139,7 +141,10 @@ def select_rules(rules: Rules, found: Sequence[Document], context: DoctorContext
 
 
 def _examine_actions(selected: Sequence[AlertingRule], source: str, context: DoctorContext) -> Iterator[Finding]:
-    """``source`` names the rules. It is empty if they are unknown, or if other rules can cause a rollback."""
+    """Reports rules for which the policy has no action, and a set of rules of which none can cause a rollback.
+
+    ``source`` names where the rules come from. It is empty if they are unknown, or if other rules can cause a rollback.
+    """
     policy = "; ".join(map(str, context.rules)) or "no rules"
     matched_labels = {one.label for rule in context.rules for one in rule.match}
     can_roll_back = False
@@ -164,6 +169,7 @@ def _examine_actions(selected: Sequence[AlertingRule], source: str, context: Doc
                 expected=policy,
                 fix="add a rule to policy.rules",
             )
+
     if not can_roll_back and source:
         yield (fail if selected else warn)(
             id="rules/no-rollback",
@@ -198,7 +204,7 @@ def _mentions_canary(rule: AlertingRule, rules: Rules) -> bool:
 
 
 def _measures_application(rule: AlertingRule, rules: Rules, context: DoctorContext) -> bool:
-    """Whether it measures requests for each workload, Service, host or version."""
+    """Whether the rule measures requests for each workload, Service, host or version."""
     if not measures_requests(rule, rules):
         return False
     names = context.labels

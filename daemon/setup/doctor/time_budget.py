@@ -24,16 +24,16 @@ from daemon.util.parsing.formats import duration_or_default, format_duration
 from daemon.util.parsing.lenient import at, list_mappings, mapping
 
 ERROR_RATES = (0.05, 1.0)
-"""The budget applies to the first one."""
+"""The error rates for which the time to 0% is computed. The budget applies to the first one."""
 
 _DEFAULT_INTERVAL_SECONDS = 60.0
 """Prometheus' default for scrapes and evaluations."""
 _RECOMMENDED_INTERVAL_SECONDS = 15.0
 _RECOMMENDED_WINDOW_SECONDS = 60.0
 _WRITE_SECONDS = 1.0
-"""From the webhook to the written route; measured: milliseconds."""
+"""The time allowed from the webhook to the written route. The measured time is milliseconds."""
 _PROPAGATION_SECONDS = 2.0
-"""From the written route to Envoy, in a small mesh."""
+"""The time from the written route until Envoy has it, in a small mesh."""
 _VMALERT = "delay of vmalert and of its recording rules"
 _VMALERT_DELAY_SECONDS = 30.0
 _MAX_ROUNDS = 20
@@ -41,7 +41,10 @@ _MAX_ROUNDS = 20
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class TimeSegment:
-    """``change`` saves ``saves`` seconds. ``is_assumed``: no document states the value."""
+    """One part of the time from the first failed request to 0%.
+
+    ``change`` would shorten it by ``saves`` seconds. ``is_assumed`` says that no document states the value.
+    """
 
     name: str
     seconds: float
@@ -57,7 +60,8 @@ _PEER_WAIT = TimeSegment(
     10.0,
     is_assumed=True,
 )
-"""Each replica of a cluster waits this long for the one before it. No API shows the flag, so this is its default."""
+"""The time for which each replica of an Alertmanager cluster waits for the one before it. No API shows the flag, so
+this is its default."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -91,7 +95,8 @@ class TimePath:
 
 
 def build_time_paths(rules: Rules, documents: Sequence[Document], context: DoctorContext) -> list[TimePath]:
-    """The fastest rule for each error rate. An error rate at which no rule fires is left out."""
+    """Builds the time path of the fastest rule for each error rate. An error rate at which no rule fires is left
+    out."""
     paths = []
     error_rules = _find_error_rules(rules, context)
     for error_rate in ERROR_RATES:
@@ -110,6 +115,7 @@ def examine_time_budget(rules: Rules, paths: Sequence[TimePath], context: Doctor
     )
     if rollback_rule is None:
         return []
+
     path = next((one for one in paths if one.error_rate == ERROR_RATES[0]), None)
     if path is None:
         where = rollback_rule.locate("expr")
@@ -134,6 +140,7 @@ def examine_time_budget(rules: Rules, paths: Sequence[TimePath], context: Doctor
                 fix=fix,
             )
         ]
+
     longest = max(path.segments, key=lambda segment: segment.seconds)
     observed = (
         f"{path.rule.name}: {format_duration(round(path.total, 1))} from the first failed request to 0%, in the "
@@ -142,6 +149,7 @@ def examine_time_budget(rules: Rules, paths: Sequence[TimePath], context: Doctor
     )
     if path.total <= context.budget:
         return [ok("budget/met", path.rule.locate(), observed)]
+
     best = path.best_improvement
     fix = f"{best.change}: saves {format_duration(round(best.saves, 1))}" if best else "a larger --budget"
     uncertain = sum(one.seconds for one in path.segments if one.name in {_PEER_WAIT.name, _VMALERT})
@@ -173,12 +181,13 @@ def _find_metrics(rule: AlertingRule, rules: Rules) -> set[str]:
 def _build_path(
     rule: AlertingRule, error_rate: float, rules: Rules, documents: Sequence[Document], context: DoctorContext
 ) -> TimePath | None:
-    """None if the rule does not fire at this error rate."""
+    """Builds the time path of one rule at one error rate. Returns None if the rule does not fire at this rate."""
     if rule.expression is None:
         return None
     condition = find_error_condition(rule.expression, rules.recordings, error_rate)
     if condition is None or condition.threshold >= error_rate:
         return None
+
     threshold = condition.threshold
     window = condition.window
     configured_scrapes = read_scrape_interval(documents)
@@ -187,6 +196,7 @@ def _build_path(
     evaluation = rule.interval or configured_evaluations or _DEFAULT_INTERVAL_SECONDS
     short_window = min(window, max(_RECOMMENDED_WINDOW_SECONDS, 4 * min(scrape, _RECOMMENDED_INTERVAL_SECONDS)))
     hold = math.ceil(rule.hold / evaluation) * evaluation
+
     return TimePath(
         rule,
         error_rate,
@@ -231,7 +241,10 @@ def _build_delivery_segments(
 
 
 def _build_recording_segments(rule: AlertingRule, rules: Rules, default_interval: float) -> list[TimeSegment]:
-    """Prometheus evaluates the rules of one group in order, but different groups independently."""
+    """The wait for recording rules of other groups, if the rule uses any.
+
+    Prometheus evaluates the rules of one group in order, but different groups independently.
+    """
     metrics = _find_metrics(rule, rules)
     intervals = [
         interval or default_interval
@@ -246,7 +259,8 @@ def _build_recording_segments(rule: AlertingRule, rules: Rules, default_interval
 
 
 def _build_vmalert_segment(expression: Expression, rules: Rules, evaluation: float) -> TimeSegment:
-    """vmalert queries the past, and a rule sees the result of a recording rule only in the next round."""
+    """The delay that vmalert adds. It queries the past, and a rule sees the result of a recording rule only in the next
+    round."""
     level = [expression]
     rounds = 0
     while rounds < _MAX_ROUNDS:
@@ -273,6 +287,7 @@ def _build_alertmanager_segments(
         ]
         if not matches:
             continue  # ``alertmanager/not-reached`` reports this
+
         match = min(matches, key=lambda one: one.group_wait)
         wait = match.group_wait
         segments.append(TimeSegment(f"group_wait: {format_duration(wait)}", wait, "group_wait: 0s", wait))
@@ -290,7 +305,10 @@ def _build_alertmanager_segments(
 
 
 def examine_prometheus(document: Document, *, has_rules: bool) -> list[Finding]:
-    """No findings if the document is not a configuration of Prometheus. ``has_rules``: alerts concern canaries."""
+    """Examines a configuration of Prometheus. Returns no findings for any other document.
+
+    ``has_rules`` says that there are alert rules about canaries.
+    """
     if not is_prometheus_config(document):
         return []
     problems = list(_find_problems(document, has_rules=has_rules))
@@ -311,6 +329,7 @@ def _find_problems(document: Document, *, has_rules: bool) -> Iterator[Finding]:
             "samples",
             fix="scrape_interval: 15s for their job",
         )
+
     if not at(document.data, "alerting", "alertmanagers"):
         report = fail if has_rules else warn
         yield report(
@@ -325,7 +344,8 @@ def _find_problems(document: Document, *, has_rules: bool) -> Iterator[Finding]:
 
 
 def read_scrape_interval(documents: Sequence[Document]) -> float | None:
-    """Seconds. The global interval, or the longest one if every job has its own. None without a configuration."""
+    """The scrape interval in seconds: the global one, or the longest one if every job has its own. None without a
+    configuration of Prometheus."""
     for document in documents:
         if is_prometheus_config(document):
             default = duration_or_default(at(document.data, "global", "scrape_interval"), _DEFAULT_INTERVAL_SECONDS)

@@ -24,13 +24,14 @@ from daemon.util.parsing.json_types import MutableJson
 from daemon.util.parsing.lenient import at, field_text, mapping
 
 NAME = routes.NAME
-"""The same for every drill, so that two drills in one namespace conflict, and roles can name the objects."""
+"""The name of the test canary. It is the same for every drill, so that two drills in one namespace conflict, and roles
+can name the objects."""
 LABEL = "pullback.dev/drill"
-"""Marks all objects of drills."""
+"""The label that marks all objects of drills."""
 EXPIRES_ANNOTATION = "pullback.dev/drill-until"
-"""On the first object: after this time, the next drill deletes the objects."""
+"""An annotation of a drill's first object: the time after which the next drill deletes the objects."""
 ID_ANNOTATION = "pullback.dev/drill-id"
-"""The drill that created an object."""
+"""An annotation with the identity of the drill that created the object."""
 WEIGHT = routes.WEIGHT
 
 _IMAGE = "registry.k8s.io/pause:3.10"
@@ -105,7 +106,8 @@ class TestCanary:
         self.revision = identity
 
     async def _deploy(self, version: str) -> str:
-        """Without a controller. Returns the revision, which is the hash of the pod template."""
+        """Creates the Deployment of a test canary without a controller. Returns the revision, which is the hash of the
+        pod template."""
         deployment = build_deployment(self._namespace, self._identity)
         # Found by its name, because the approval policy restricts the annotation that would name it.
         deployment["metadata"]["name"] = routes.CANARY
@@ -122,7 +124,7 @@ class TestCanary:
         await self._create(self.route_resource, route)
 
     async def end_release(self, now: datetime.datetime) -> None:
-        """As Flagger does, or a person who deploys another version."""
+        """Ends the release, as Flagger does, or as a person does who deploys another version."""
         if self.has_controller:
             await self.write_phase("Failed", self.revision, now)
         else:
@@ -137,7 +139,10 @@ class TestCanary:
         )
 
     async def restore_phase(self, now: datetime.datetime) -> bool:
-        """Flagger sets a new Canary to ``Initializing`` once, even over a newer status. Returns whether it had."""
+        """Sets the Canary back to ``Progressing`` if Flagger has reset it. Returns whether that was necessary.
+
+        Flagger sets a new Canary to ``Initializing`` once, even over a newer status.
+        """
         if not self._identity or not self.has_controller:
             return False
         canaries, _ = await self._client.list(CANARIES, self._namespace, labels=f"{LABEL}=true")
@@ -147,7 +152,7 @@ class TestCanary:
         return True
 
     async def read_weight(self) -> float:
-        """Percent, from the route."""
+        """Reads the weight of the test canary from its route, in percent."""
         route = await self._client.get(self.route_resource, self._namespace, NAME)
         return routes.KINDS[self.route_resource.kind].read_weight(route)
 
@@ -158,6 +163,7 @@ class TestCanary:
         """
         if not self._identity:
             return []
+
         problem = ""
         for _ in range(_MAX_DELETE_ATTEMPTS):
             try:
@@ -246,7 +252,7 @@ def build_canary(namespace: str, identity: str, expires_at: str, route_kind: str
 
 
 def build_canary_status(phase: str, revision: str, now: datetime.datetime) -> MutableJson:
-    """The status in the form that Flagger writes."""
+    """Builds the status of a Canary in the form that Flagger writes."""
     time = now.astimezone(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
     condition = {
         "type": "Promoted",
@@ -270,7 +276,7 @@ def build_canary_status(phase: str, revision: str, now: datetime.datetime) -> Mu
 
 
 def build_deployment(namespace: str, identity: str) -> MutableJson:
-    """Without pods. The pod template is always the same, so all drills share one CanaryRevision."""
+    """Builds a Deployment without pods. The pod template is always the same, so all drills share one CanaryRevision."""
     selector = {"app": NAME}
     security = {
         "allowPrivilegeEscalation": False,
@@ -294,7 +300,7 @@ def build_deployment(namespace: str, identity: str) -> MutableJson:
 
 
 def build_route(namespace: str, identity: str, resource: Resource) -> MutableJson:
-    """For a host name that cannot exist (RFC 2606)."""
+    """Builds the route of the test canary, for a host name that cannot exist (RFC 2606)."""
     kind = routes.KINDS[resource.kind]
     return {
         "apiVersion": resource.api_version,

@@ -52,7 +52,7 @@ class DrillStep(enum.StrEnum):
 
 
 class DrillFailedError(PullbackError):
-    """The step that failed. The message names the cause, or what to check."""
+    """The failure of a drill at ``step``. The message names the cause, or what to check."""
 
     def __init__(self, step: DrillStep, message: str) -> None:
         super().__init__(message)
@@ -68,7 +68,7 @@ class DrillRun:
     identity: str
     is_dry_run: bool
     timeout: float
-    """Seconds from the alert to the proof."""
+    """The most seconds that may pass from the alert to the proof."""
     alert_sent_at: datetime.datetime | None = None
     rollback: Rollback | None = None
     failure: DrillFailedError | None = None
@@ -97,6 +97,7 @@ def build_timeline(run: DrillRun) -> list[dict[str, Any]]:
     """The events that happened, with seconds since the previous event and since the alert."""
     if run.alert_sent_at is None:
         return []
+
     times: dict[str, datetime.datetime | None] = {"sent": run.alert_sent_at}
     if run.rollback is not None:
         timeline = run.rollback.timeline
@@ -107,6 +108,7 @@ def build_timeline(run: DrillRun) -> list[dict[str, Any]]:
             "proved": timeline.proved_at,
             "completed": timeline.completed_at,
         }
+
     events: list[dict[str, Any]] = []
     previous = run.alert_sent_at
     for event in _EVENTS:
@@ -145,7 +147,7 @@ def find_missed_deadline(run: DrillRun) -> DrillFailedError | None:
 
 
 def result_document(run: DrillRun) -> dict[str, Any]:
-    """The document for scripts."""
+    """The result of a drill as a document for scripts, which ``-o json`` and ``-o yaml`` print."""
     return {
         "outcome": "passed" if run.has_passed else "failed",
         "namespace": run.namespace,
@@ -162,7 +164,7 @@ def result_document(run: DrillRun) -> dict[str, Any]:
 
 
 def format_result(run: DrillRun, output: str) -> str:
-    """``output`` is table, json or yaml."""
+    """Formats the result of a drill as ``output`` says: table, json or yaml."""
     if output == "json":
         return json.dumps(result_document(run), indent=2) + "\n"
     if output == "yaml":
@@ -206,9 +208,9 @@ _MAX_COMPLETION_SECONDS = 30.0
 
 
 class ProgressTracker:
-    """Reads objects from the API server only. Each wait raises DrillFailedError if its step fails.
+    """Waits for the steps of a drill. Each wait raises ``DrillFailedError`` if its step fails.
 
-    A failed read is repeated until the time of the step is over.
+    It only reads objects from the API server, and repeats a failed read until the time of the step is over.
     """
 
     def __init__(self, client: KubernetesClient, run: DrillRun) -> None:
@@ -280,7 +282,7 @@ class ProgressTracker:
             )
 
     async def wait_for_dry_run(self, seconds: float) -> None:
-        """Of a drill on an existing canary."""
+        """Waits until the daemon has recorded the dry run of a drill on an existing canary."""
         rollback = await self._wait_for(lambda one: one.phase is RollbackPhase.DRY_RUN, DrillStep.RECORD, seconds)
         is_dry_run = rollback.dry_run and rollback.timeline.zeroed_at is None
         if rollback.phase is not RollbackPhase.DRY_RUN or not is_dry_run:
@@ -312,11 +314,11 @@ class ProgressTracker:
     # -- reading
 
     def _limit(self, seconds: float) -> float:
-        """At most half of the drill's timeout."""
+        """Limits the time for one step to half of the drill's timeout."""
         return min(seconds, self._run.timeout / 2)
 
     async def _wait_for(self, condition: Callable[[Rollback], bool], step: DrillStep, seconds: float) -> Rollback:
-        """The rollback when it meets the condition or cannot meet it any more, or after this time."""
+        """Returns the rollback as soon as it meets the condition or cannot meet it any more, or after ``seconds``."""
 
         async def is_decided() -> bool:
             assert self._run.rollback is not None  # noqa: S101 - ``wait_for_rollback`` comes first
@@ -338,7 +340,8 @@ class ProgressTracker:
         return next((one for one in rollbacks if _belongs_to(one, self._run)), None)
 
     async def _read_ignore_reason(self) -> str:
-        """From the Event that the daemon writes if it ignores the alert of a drill. Empty if there is none."""
+        """Reads why the daemon has ignored the alert of this drill, from the Event that it writes. Empty if there is no
+        such Event."""
         selector = f"involvedObject.name={self._run.canary}"
         items, _ = await self._client.list(EVENTS, self._run.namespace, fields=selector)
         return next(filter(None, (event_recorder.read_ignored_drill(item, self._run.identity) for item in items)), "")

@@ -15,7 +15,10 @@ _NGINX = "nginx.ingress.kubernetes.io/canary"
 
 
 class DrillRoute(NamedTuple):
-    """``build_spec`` gets a host name. ``read_weight`` gets the object, and returns the canary's percentage."""
+    """How to build and read one kind of route for the test canary.
+
+    ``build_spec`` gets a host name. ``read_weight`` gets the object, and returns the canary's percentage.
+    """
 
     flagger_provider: str
     build_spec: Callable[[str], MutableJson]
@@ -42,7 +45,8 @@ def _read_istio(document: MutableJson) -> float:
 
 
 def _build_ingress(host: str) -> MutableJson:
-    """No controller has this class, so none creates a load balancer for it."""
+    """Builds the spec of an Ingress with a class that no controller has, so that none creates a load balancer for
+    it."""
     path = {"path": "/", "pathType": "Prefix", "backend": {"service": {"name": CANARY, "port": {"number": 80}}}}
     return {"ingressClassName": NAME, "rules": [{"host": host, "http": {"paths": [path]}}]}
 
@@ -72,4 +76,5 @@ KINDS = {
     ),
 }
 RESOURCES = tuple(*ROUTE_KINDS[kind].resources for kind in KINDS)
-"""In the order of preference, which the chart's Role for drills repeats."""
+"""The resources that can be the route of a drill, in the order of preference. The chart's Role for drills repeats this
+order."""

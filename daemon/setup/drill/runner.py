@@ -47,7 +47,8 @@ _CLOCK_MARGIN = datetime.timedelta(minutes=10)
 def build_alert_labels(
     namespace: str, canary: str, identity: str, names: LabelNames, *, dry_run: bool
 ) -> dict[str, str]:
-    """Labels that both the configuration (``names``) and the shipped Alertmanager route understand."""
+    """Builds the labels of the test alert. Both the configuration (``names``) and the shipped Alertmanager route
+    understand them."""
     labels = {
         "alertname": DRILL_ALERTNAME,
         "severity": "critical",
@@ -86,7 +87,7 @@ class AlertSender:
         self._labels: Mapping[str, str] = {**self._settings.selection.required_labels, **labels}
 
     async def fire(self, now: datetime.datetime, seconds: float) -> None:
-        """The alert ends after ``seconds``. Raises DrillFailedError if no replica accepts it."""
+        """Sends the alert, which ends after ``seconds``. Raises ``DrillFailedError`` if no replica accepts it."""
         settings = self._settings
         reader = AlertmanagerAlerts(
             self._session,
@@ -100,6 +101,7 @@ class AlertSender:
             ca_file=settings.ca_file,
             headers=settings.headers,
         )
+
         ends_at = now + datetime.timedelta(seconds=seconds)
         with contextlib.suppress(errors.ExternalError):  # sending the alert reports an Alertmanager that is down
             config = await reader.read_configuration()
@@ -109,13 +111,13 @@ class AlertSender:
         await self._send(now, ends_at)
 
     async def _silence(self, starts_at: datetime.datetime, ends_at: datetime.datetime) -> None:
-        """Polling also finds a silenced drill. The silence is sent to each replica, because gossip takes seconds."""
+        """Silences the alert on each replica, because gossip takes seconds. Polling also finds a silenced drill."""
         silence = build_silence(self._labels, starts_at - _CLOCK_MARGIN, ends_at + _CLOCK_MARGIN)
         for url in self._urls:
             await self._request("POST", url.removesuffix(_PATH) + "/api/v2/silences", json=silence)
 
     async def resolve(self, started_at: datetime.datetime, now: datetime.datetime) -> None:
-        """Ignores failures, because the alert also ends without this."""
+        """Resolves the alert. Ignores failures, because the alert also ends by itself."""
         try:
             await self._send(started_at, now)
         except DrillFailedError:
@@ -177,23 +179,24 @@ def _describe_alert(alert: Mapping[str, Any]) -> str:
 # -- the drill
 
 _EXPIRY_MARGIN_SECONDS = 60.0
-"""Between the timeout of a drill and the time when the next one may delete its objects."""
+"""The time between the timeout of a drill and the moment when the next one may delete its objects."""
 _REPLICATION_SECONDS = 0.5
-"""Until every replica of the daemon has observed what one has observed."""
+"""The time until every replica of the daemon has observed what one has observed."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class DrillOptions:
-    """The arguments of ``pullback drill``. ``canary`` is an existing canary for a dry run; empty: a test canary."""
+    """The arguments of ``pullback drill``. ``canary`` names an existing canary for a dry run. If it is empty, the drill
+    creates a test canary."""
 
     namespace: str
     canary: str
     alertmanager_urls: tuple[str, ...]
     timeout: float
-    """Seconds from the alert to the proof."""
+    """The most seconds that may pass from the alert to the proof."""
     keep: bool
     report: Callable[[str], None]
-    """Called with what the drill waits for."""
+    """A callback that gets a line about what the drill waits for."""
 
 
 def run(settings: Settings, options: DrillOptions) -> DrillRun:
@@ -211,7 +214,7 @@ def run(settings: Settings, options: DrillOptions) -> DrillRun:
 
 
 async def _run_until_signal(settings: Settings, options: DrillOptions) -> DrillRun:
-    """Cleans up after SIGTERM, which ends a Job, as after Ctrl-C."""
+    """Runs the drill, and cleans up after SIGTERM as after Ctrl-C. SIGTERM is what ends a Job."""
     task = asyncio.current_task()
     assert task is not None  # noqa: S101 - a coroutine runs in a task
     is_stopped = False
@@ -224,6 +227,7 @@ async def _run_until_signal(settings: Settings, options: DrillOptions) -> DrillR
     # Signal handlers work in the main thread only, and not with every event loop.
     with contextlib.suppress(NotImplementedError, RuntimeError, ValueError):
         asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop)
+
     try:
         return await run_drill(settings, options)
     except asyncio.CancelledError:
@@ -233,7 +237,10 @@ async def _run_until_signal(settings: Settings, options: DrillOptions) -> DrillR
 
 
 async def run_drill(settings: Settings, options: DrillOptions) -> DrillRun:
-    """Raises PullbackError if the drill cannot start: another drill runs, or there is no such canary."""
+    """Connects to the cluster, and runs one drill.
+
+    Raises ``PullbackError`` if the drill cannot start: another drill runs, or there is no such canary.
+    """
     async with command_connection.connect(settings) as (client, _, session, local):
         urls = [replica for url in options.alertmanager_urls for replica in await _find_replicas(client, url)]
         options = dataclasses.replace(options, alertmanager_urls=tuple(urls))
@@ -241,7 +248,11 @@ async def run_drill(settings: Settings, options: DrillOptions) -> DrillRun:
 
 
 async def _find_replicas(client: KubernetesClient, text: str) -> list[str]:
-    """Replicas of Alertmanager do not share alerts, and the daemon can poll any of them."""
+    """The URL of each replica of the Alertmanager at ``text``, or only ``text`` if this command does not address them
+    one by one.
+
+    Replicas of Alertmanager do not share alerts, and the daemon can poll any of them.
+    """
     url = yarl.URL(text)
     pods = await port_forward.find_pods_at(client, url) if url.scheme == "http" else []
     if len(pods) < 2 or POD_NAMESPACE_FILE.exists():
@@ -265,6 +276,7 @@ class Drill:
         self._client = client
         self._clock = clock
         self._report = options.report
+
         canary = options.canary or objects.NAME
         identity = f"d{int(clock.now().timestamp() * 1000):x}"
         self._run = DrillRun(
@@ -299,6 +311,7 @@ class Drill:
     async def _run_steps(self) -> None:
         run = self._run
         progress = self._progress
+
         self._report("Preparing the canary")
         revision = await self._prepare_canary()
         self._report("Waiting until the daemon has observed the canary")
@@ -306,6 +319,7 @@ class Drill:
         await asyncio.sleep(_REPLICATION_SECONDS)
         if await self._canary.restore_phase(self._clock.now()):
             await asyncio.sleep(_REPLICATION_SECONDS)
+
         now = self._clock.now()
         await self._alert.fire(now, run.timeout)
         run.alert_sent_at = now
@@ -313,14 +327,17 @@ class Drill:
         waited = await progress.wait_for_rollback()
         if waited is not None:
             raise await self._explain_missing_rollback(waited)
+
         if run.is_dry_run:
             self._report("Waiting until the daemon has recorded the dry run")
             await progress.wait_for_dry_run(self._remaining_seconds(now))
             return
+
         self._report("Waiting until the route is at 0%")
         await progress.wait_until_zero(self._canary.read_weight, self._remaining_seconds(now))
         self._report("Waiting until 0% is proved")
         await progress.wait_until_proved(self._remaining_seconds(now))
+
         self._report("Waiting until the rollback is completed")
         await self._canary.end_release(self._clock.now())
         await progress.wait_until_completed()
@@ -334,6 +351,7 @@ class Drill:
             await self._canary.create(self._run.identity, now, options.timeout + _EXPIRY_MARGIN_SECONDS)
             self._run.route_resource = self._canary.route_resource
             return self._canary.revision
+
         view = build_cluster_view(self._settings, self._client, Dependencies(self._clock))
         ref = CanaryRef(options.namespace, options.canary)
         await load_objects(view, self._settings, self._client, about=ref)
@@ -393,6 +411,7 @@ class Drill:
         outcome = DrillOutcome.PASSED if failure is None else DrillOutcome.FAILED
         drill_result = DrillResult(outcome, now, "" if failure is None else f"{failure.step}: {failure}")
         patch = StatusPatch(drill_result=drill_result)
+
         if run.rollback is not None:
             run.record_name = run.rollback.name
         else:
@@ -406,6 +425,7 @@ class Drill:
                 drill_result=drill_result,
                 timeline=Timeline(started_at=created.started_at, completed_at=now),
             )
+
         body = {"status": rollback_client.as_status(patch)}
         await self._client.merge(
             actor=USER,
@@ -417,7 +437,8 @@ class Drill:
         )
 
     def _build_failed_rollback(self, failure: DrillFailedError, now: datetime.datetime) -> NewRollback:
-        """A dry run, because the daemon would execute a new Rollback object."""
+        """Builds the record of a drill that failed without a rollback. It is a dry run, because the daemon would
+        execute a new Rollback object."""
         run = self._run
         return NewRollback(
             namespace=run.namespace,

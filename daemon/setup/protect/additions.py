@@ -17,7 +17,8 @@ from daemon.util import errors
 from daemon.util.parsing.lenient import at, text
 
 FOR_CANARY = "pullback.dev/added-for-canary"
-"""An annotation of an object for one canary. Earlier releases also gave each canary a PrometheusRule."""
+"""The annotation that names the one canary for which an object was added. A PrometheusRule of an earlier release of
+Pullback can have it too."""
 
 
 def _read_canary(document: Mapping[str, Any]) -> CanaryRef | None:
@@ -27,7 +28,7 @@ def _read_canary(document: Mapping[str, Any]) -> CanaryRef | None:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Additions:
-    """``daemon`` is NAMESPACE/NAME of the installation."""
+    """The objects that ``protect`` has added for one installation. ``daemon`` is its NAMESPACE/NAME."""
 
     client: KubernetesClient
     daemon: str
@@ -35,7 +36,8 @@ class Additions:
 
     @classmethod
     async def read(cls, client: KubernetesClient, daemon: str, required: Sequence[Resource] = ()) -> Additions:
-        """Without the kinds that the user may not list. Raises Rejected if such a kind is ``required``."""
+        """Lists the additions, except the kinds that the user may not list. Raises ``Rejected`` if such a kind is
+        ``required``."""
         objects = []
         labels = f"{ADDED_FOR}={daemon.partition('/')[0]}"
         for resource in (PROMETHEUS_RULES, POD_MONITORS, SERVICE_MONITORS, NETWORK_POLICIES):
@@ -68,7 +70,8 @@ class Additions:
         return self._plan_deletions(refs, POD_MONITORS, SERVICE_MONITORS, NETWORK_POLICIES)
 
     def plan_common_removal(self, gateway_namespaces: Set[str] | None) -> list[Change]:
-        """Removes the monitors of these gateways. With None, all that serves no particular canary."""
+        """Plans to remove the monitors of the gateways in these namespaces. With None, plans to remove all that serves
+        no particular canary."""
         return [
             changes.deletion(self.client, resource, one)
             for resource, one in self.objects

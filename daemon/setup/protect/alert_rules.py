@@ -49,11 +49,13 @@ from daemon.util.parsing.lenient import sequence
 
 _SCRAPE_SECONDS = 15
 _SCRAPED_FOR = "scraped_for"
-"""Marks the series of the monitor that ``protect`` adds for Pullback. They outlast ``unprotect`` by some minutes."""
+"""The label that marks the series of the monitor that ``protect`` adds for Pullback. These series outlast ``unprotect``
+by some minutes."""
 
 
 class RulePlanner:
-    """Other rules do not matter: one that seems to concern the canary can still never fire."""
+    """Plans the alert rules of one canary. It ignores other rules: one that seems to concern the canary can still never
+    fire."""
 
     def __init__(self, operator: Operator, prometheus: Endpoint, store: Store, subject: CanaryPlan) -> None:
         self.operator = operator
@@ -64,7 +66,10 @@ class RulePlanner:
         self.canary = subject.canary
 
     async def plan(self) -> tuple[list[Membership], list[Change]]:
-        """The rules, and the monitors. Raises MissingError if alerts cannot protect the canary, and ExternalError."""
+        """Plans the rules, and the monitors that they need.
+
+        Raises ``MissingError`` if alerts cannot protect the canary, and ``ExternalError``.
+        """
         counted, planned = await self._find_gateway_series()
         description = None
         try:
@@ -77,6 +82,7 @@ class RulePlanner:
         if counted and description is not None and description.place.reporter == "source":
             # Of the same counters, further rules add only the alert about latency.
             description = leave_unanswered(description) if description.histogram else None
+
         kept = {*self.prometheus.cluster_labels, self.operator.enforced_label} - {"", "namespace"}
         settings = self.installation.settings
         rules = []
@@ -95,10 +101,11 @@ class RulePlanner:
         return rules, planned
 
     async def _find_gateway_series(self) -> tuple[list[GatewaySeries], list[Change]]:
-        """Those that Prometheus has, or will have after the changes."""
+        """Finds the series of gateways that Prometheus has, or will have after the returned changes."""
         services = separate_services(self.canary)
         if services is None:
             return [], []
+
         routes = find_routes(self.store, self.canary) if self.subject.gateways else []
         new, old = (scraping.describe_version(services, routes, is_stable=one) for one in (False, True))
         if not self.subject.gateways:  # Prometheus can have the series of a gateway that no route names
@@ -106,6 +113,7 @@ class RulePlanner:
             series = GatewaySeries(gateway_series.ISTIO, new, old, trusted)
             is_known = await self._query(f"count({series.select(stable=True)[0]})")
             return [series] if is_known else [], []
+
         counted = []
         planned = []
         for gateway in self.subject.gateways:
@@ -117,6 +125,7 @@ class RulePlanner:
                 continue
             if not await scraping.tells_versions_apart(self.prometheus, gateway, old):
                 continue
+
             try:
                 jobs = await self._query(f"count({scraping.select_scraped(gateway, series)}) by (job)")
                 if not await self.operator.select_monitored(jobs):
@@ -146,6 +155,7 @@ class RulePlanner:
         paths = pods[0].probe_paths if pods else ()
         series = await self.operator.select_monitored(await request_series.find(self._query, canary, custom))
         urls = [yarl.URL(one) for pod in pods[:1] for one in pod.endpoints or pod.guesses]
+
         known = None
         try:
             known = discovery.describe_series(canary, series, probe_paths=paths, custom=custom)
@@ -165,6 +175,7 @@ class RulePlanner:
             )
             # The pods of a Rollout become stable, and two jobs would then count their requests.
             can_scrape = known.place == SCRAPED_POD and not is_rollout(canary)
+
         for url in urls if can_scrape else ():
             with contextlib.suppress(errors.ExternalError):
                 text = await self.prometheus.of_pod(pods[0].namespace, pods[0].name, url).read_text(
@@ -194,7 +205,8 @@ class RulePlanner:
     async def _refuse_workers(
         self, found: RequestDescription, pods: Sequence[MeasuredPod], urls: Sequence[yarl.URL]
     ) -> None:
-        """Raises SeveralWorkersError if the daemon, Prometheus or some reads of a pod show them."""
+        """Raises ``SeveralWorkersError`` if the daemon, Prometheus or some reads of a pod show workers with separate
+        counters."""
         counter = found.counters[0].name
         if any(one.counter == counter for one in families.PROXY_FAMILIES):
             return
@@ -206,19 +218,23 @@ class RulePlanner:
             raise workers.SeveralWorkersError(counter)
 
     async def _query(self, query: str) -> list[Series]:
-        """Only the series that a rule of this canary can see."""
+        """Queries Prometheus for only the series that a rule of this canary can see."""
         if label := self.operator.enforced_label:
             query = scope.restrict(query, {label: match_exactly(label, self.canary.ref.namespace)})
         return await self.prometheus.read_series(query)
 
     async def _plan_scraping(self, pod: MeasuredPod, url: yarl.URL, *, with_stable: bool) -> list[Change]:
-        """The versions have different labels, so the names of the pods select them."""
+        """Plans a PodMonitor for the canary's pods, and for those of stable if ``with_stable``.
+
+        The versions have different labels, so the names of the pods select them.
+        """
         document = await self.installation.client.get(PODS, pod.namespace, pod.name)
         containers = (*read_list(document["spec"], "containers"), *read_list(document["spec"], "initContainers"))
         serving = [each for each in containers for one in read_list(each, "ports") if one["containerPort"] == url.port]
         serving += [one for one in containers if one["name"] == "istio-proxy"]  # it does not declare its port 15020
         if not serving:
             raise MissingError(f"Prometheus does not scrape the pods, and they have no containerPort {url.port}")
+
         versions = find_names(self.canary, Naming.POD) or ()
         names = "|".join(dict.fromkeys(versions if with_stable else versions[:1]))
         port = scraping.select_port(document, serving[0], url.port or 0)
@@ -230,6 +246,7 @@ class RulePlanner:
             "selector": {},
             "podMetricsEndpoints": [endpoint],
         }
+
         name = self.installation.name + blind_spots.name_monitor(self.canary)
         metadata = {"name": name, "annotations": {FOR_CANARY: str(self.canary.ref)}}
         purpose = f"let Prometheus scrape the {'' if with_stable else 'canary '}pods"
@@ -238,11 +255,15 @@ class RulePlanner:
 
 
 async def plan_own_metrics(operator: Operator, prometheus: Endpoint) -> list[Change]:
-    """The rules tell the stable pods of a Rollout by Pullback's metrics. They also work without them."""
+    """Plans a ServiceMonitor for Pullback's own metrics, if Prometheus needs one.
+
+    The rules tell the stable pods of a Rollout by these metrics. They also work without them.
+    """
     installation = operator.installation
     by_others = f'count(pullback_build_info{{{_SCRAPED_FOR}=""}})'
     if installation.settings.web.tls.certificate_file or await prometheus.read_series(by_others):
         return []
+
     mark = {"action": "replace", "targetLabel": _SCRAPED_FOR, "replacement": "protect"}
     endpoint = {"port": "http", "honorLabels": True, "interval": f"{_SCRAPE_SECONDS}s", "relabelings": [mark]}
     try:

@@ -55,31 +55,31 @@ _AFTER_PROMOTION = {
 
 @dataclasses.dataclass(slots=True)
 class CanaryPlan:
-    """The steps of the planning and of the verification fill it."""
+    """The plan for the protection of one canary. The steps of the planning and of the verification fill it."""
 
     installation: Installation
     canary: Canary
     is_possible: bool = True
-    """False if nothing is changed for it."""
+    """Whether the canary can be protected. If not, nothing is changed for it."""
     missing: str = ""
-    """What the changes cannot provide."""
+    """What the protection needs, and the changes cannot provide."""
     no_alerts: str = ""
     """Why the changes add no alerts."""
     warnings: list[str] = dataclasses.field(default_factory=list)
     pods: Sequence[MeasuredPod] = ()
-    """The ready ones of stable."""
+    """The ready pods of stable."""
     probes: Sequence[Probe] = ()
-    """Those of ``--probe``, with their ports."""
+    """The probes that ``--probe`` names, with their ports."""
     gateways: Sequence[Gateway] = ()
     rules: Sequence[Membership] | None = None
-    """None if they are unknown."""
+    """The alert rules of the canary. None if they are unknown."""
     scraped_port: int = 0
     scraped_gateways: list[Gateway] = dataclasses.field(default_factory=list)
-    """What Prometheus does not scrape yet."""
+    """The gateways that Prometheus does not scrape yet, and for which the plan adds a monitor."""
     signals: tuple[str, ...] = ()
     detail: str = ""
     namesake: str = ""
-    """Why the counters of its Traefik do not count."""
+    """Why the counters of the canary's Traefik do not count."""
     coverage: Coverage | None = None
     limits: Sequence[str] = ()
 
@@ -89,7 +89,7 @@ class CanaryPlan:
 
     @property
     def profile(self) -> GateProfile:
-        """An unknown profile counts as the default."""
+        """The gate profile of the canary. An unknown profile counts as the default."""
         profiles = self.installation.settings.profiles
         return profiles.get(self.canary.profile, profiles["default"])
 
@@ -115,7 +115,7 @@ class CanaryPlan:
 
     @property
     def added_gateways(self) -> list[Gateway]:
-        """Those that the daemon must read, and that the values of the chart do not name."""
+        """The gateways that the daemon must read, and that the values of the chart do not name."""
         by_hand = self.installation.gateways_by_hand
         return [one for one in self.gateways if self.reads_gateways and one.entry not in by_hand]
 
@@ -123,13 +123,14 @@ class CanaryPlan:
         return f"Protected by {' and '.join(self.signals)}: {self.detail}."
 
     async def plan(self, store: Store, *, gates: bool, url: str | None) -> list[Change]:
-        """The changes of the canary's own object."""
+        """Plans the changes of the canary's own object."""
         canary = self.canary
         detection = self.installation.settings.detection
         if canary.is_by_replicas:
             self.is_possible = False
             self.missing = _BETWEEN_ROUTES if canary.is_removed else _BY_REPLICAS
             return []
+
         try:
             planned = [*await self._plan_webhooks(gates=gates, url=url), *self._plan_detection()]
         except (MissingError, errors.NotFound, errors.Rejected) as error:
@@ -139,12 +140,14 @@ class CanaryPlan:
         # Without either, the settings protect every canary.
         if not canary.has_controller and (planned or canary.detection_acts):
             planned += service_marks.plan(self.installation.client, store, canary)
+
         finder = KubernetesPodClient(self.installation.client, port=detection.port, path=detection.path)
         try:
             pods = await finder.find_pods(canary, store.stable_workload(canary), stable=True)
             self.pods = [one for one in pods if one.is_ready]
         except errors.ExternalError as error:
             self.warnings.append(f"its pods are unknown: {error}")
+
         if not canary.has_router:
             self.warnings.append(_NO_ROUTER)
         elif unread := store.unread_paths(canary):
@@ -157,7 +160,8 @@ class CanaryPlan:
         return list(map(self._confine, planned))
 
     def _confine(self, change: Change) -> Change:
-        """If the API server refuses the change, that does not stop those of other canaries."""
+        """Wraps a change so that a refusal by the API server sets ``missing``, and does not stop the changes of other
+        canaries."""
 
         async def apply() -> None:
             try:
@@ -181,6 +185,7 @@ class CanaryPlan:
                 self.gateways = await search.find(find_routes(store, canary), installation.gateways_by_hand)
         except errors.ExternalError as error:
             search.problems.append(f"the search for its gateway has failed: {error}")
+
         if any(one.pod.program is Program.TRAEFIK for one in self.gateways):
             self.namesake = find_namesake(store, canary)
             self.warnings += filter(None, [self.namesake])
@@ -195,6 +200,7 @@ class CanaryPlan:
         ref = self.canary.ref
         if self.canary.object_kind.kind != CANARIES.kind:
             return []
+
         document = await installation.client.get(CANARIES, ref.namespace, ref.name)
         service = f"{installation.name}.{installation.namespace}"
         analysis = mapping(document["spec"].get("analysis"))
@@ -207,11 +213,13 @@ class CanaryPlan:
             gates=gates,
             with_pre_rollout=bool(self.profile.first_checks) and starts_without_gate(analysis),
         )
+
         if self._plan_detection():
             document["metadata"].setdefault("annotations", {})[annotations.DETECTION] = annotations.DETECTION_ACTS
         planned = webhooks.plan(installation.client, document, wanted)
         if not planned:
             return []
+
         argocd = installation.settings.follow_ups.argocd_namespace
         owner = await find_field_owner(installation.client, document, "/spec/analysis/webhooks", argocd)
         if owner is None:

@@ -20,14 +20,17 @@ class MissingError(errors.PullbackError):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Change:
-    """``manifest`` or ``settings`` is the same change for a Git repository: an object, or ``config`` of the chart."""
+    """One planned change of the cluster, with the function that makes it.
+
+    ``manifest`` or ``settings`` is the same change for a Git repository: an object, or ``config`` of the chart.
+    """
 
     description: str
     apply: Callable[[], Awaitable[object]]
     manifest: Mapping[str, Any] | None = None
     settings: Mapping[str, Any] | None = None
     comment: str = ""
-    """The change in words, if it is neither."""
+    """The change for a Git repository in words, if it is neither a manifest nor settings."""
 
     @property
     def subject(self) -> str:
@@ -36,7 +39,7 @@ class Change:
 
 @dataclasses.dataclass(slots=True)
 class Removal:
-    """The end of protections. One object that fails stops no other (invariant 12)."""
+    """The changes that end protections, and their outcome. One object that fails stops no other (invariant 12)."""
 
     changes: list[Change] = dataclasses.field(default_factory=list)
     failures: list[str] = dataclasses.field(default_factory=list)
@@ -59,7 +62,8 @@ class Removal:
             self.failures.append(f"{subject} still depends on Pullback: {error}")
 
     async def apply(self, report: Callable[[str], None]) -> None:
-        """``report`` gets the description of each change that is made. An object that has gone needs none."""
+        """Makes the changes, and gives the description of each successful one to ``report``. An object that has gone
+        needs no change."""
         while self.changes:
             change = self.changes.pop(0)
             with self.confine(change.subject), contextlib.suppress(errors.NotFound):
@@ -77,7 +81,7 @@ async def find(client: KubernetesClient, resource: Resource, namespace: str, nam
 async def find_all(
     client: KubernetesClient, resource: Resource, namespace: str | None = None, labels: str = ""
 ) -> list[dict[str, Any]]:
-    """Empty if the resource is not installed."""
+    """Lists the objects of a resource. Empty if the resource is not installed."""
     try:
         return (await client.list(resource, namespace, labels=labels))[0]
     except errors.NotFound:
@@ -85,7 +89,10 @@ async def find_all(
 
 
 async def create(client: KubernetesClient, resource: Resource, manifest: Mapping[str, Any], owners: Owners) -> None:
-    """Only a new object gets the ``owners``. An existing one can be from Git, which then decides when it goes."""
+    """Creates the object with these ``owners``.
+
+    Only a new object gets owners. An existing one can be from Git, which then decides when it goes.
+    """
     metadata = {"ownerReferences": list(owners), **manifest["metadata"]}
     await client.create(USER, resource, metadata["namespace"], {**manifest, "metadata": metadata})
 
@@ -102,7 +109,7 @@ async def put(client: KubernetesClient, resource: Resource, manifest: Mapping[st
 async def plan_object(
     client: KubernetesClient, resource: Resource, manifest: Mapping[str, Any], purpose: str, owners: Owners = ()
 ) -> list[Change]:
-    """Empty if the object exists with this content."""
+    """Plans to create or update an object. Empty if the object exists with this content."""
     namespace = manifest["metadata"]["namespace"]
     name = manifest["metadata"]["name"]
     present = await find(client, resource, namespace, name) or {}

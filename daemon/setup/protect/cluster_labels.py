@@ -15,14 +15,20 @@ _MAX_PODS = 10
 
 
 class ClusterLabels(NamedTuple):
-    """``of_series`` is empty for the cluster's own Prometheus, which adds its labels only to what it sends."""
+    """The labels that identify this cluster in alerts and in series.
+
+    ``of_series`` is empty for the cluster's own Prometheus, which adds its labels only to what it sends.
+    """
 
     of_alerts: Mapping[str, str]
     of_series: Mapping[str, str]
 
 
 async def find(prometheus: Endpoint, operator: Operator, pods: Sequence[MeasuredPod]) -> ClusterLabels:
-    """``pods`` run in this cluster. Raises MissingError if the store has several clusters, and ours is unknown."""
+    """Finds the labels of this cluster, in which ``pods`` run.
+
+    Raises ``MissingError`` if the store of metrics has several clusters, and this one is unknown.
+    """
     installation = operator.installation
     configured = installation.settings.correlation.external_labels
     is_by_hand = configured != string_map(at(installation.discovered, "correlation", "external_labels"))
@@ -30,6 +36,7 @@ async def find(prometheus: Endpoint, operator: Operator, pods: Sequence[Measured
     declared = settings.read_external_labels({"global": {"external_labels": operator.spec.get("externalLabels")}})
     declared = {name: value for name, value in declared.items() if "$" not in value}  # Prometheus expands variables
     shown = settings.read_external_labels(config)
+
     if config and (configured if is_by_hand else declared).items() <= shown.items():
         return ClusterLabels(shown, {})
     if is_by_hand:
@@ -44,7 +51,10 @@ async def find(prometheus: Endpoint, operator: Operator, pods: Sequence[Measured
 
 
 async def _infer(prometheus: Endpoint, pods: Sequence[MeasuredPod], otherwise: Mapping[str, str]) -> dict[str, str]:
-    """The name of a pod has a random part, so it exists in only one cluster."""
+    """Infers the labels of this cluster from the series of its pods, or returns ``otherwise``.
+
+    The name of a pod has a random part, so it exists in only one cluster.
+    """
 
     async def read_clusters(series: str) -> list[dict[str, str]]:
         answer = await prometheus.read_series(f"count by ({', '.join(CLUSTER_LABELS)}) ({series})")

@@ -25,7 +25,8 @@ from daemon.util.parsing.lenient import at, string_map
 
 
 async def _find_callers(installation: Installation, prometheus_namespace: str) -> tuple[Caller | None, Caller | None]:
-    """Pullback, and the Prometheus of the operator. Raises ExternalError."""
+    """Finds the two callers that read metrics: Pullback, and the Prometheus of the operator. Raises
+    ``ExternalError``."""
     client = installation.client
     own = None
     scraper = None
@@ -48,13 +49,17 @@ async def _find_running(
 
 
 async def plan(one: CanaryPlan, operator: Operator | None, store: Store, reader: Endpoint | None) -> list[Change]:
-    """``reader`` can read the metrics of a pod. Raises ExternalError."""
+    """Plans the network policies that let Pullback and Prometheus reach the pods and gateways of a canary.
+
+    ``reader`` can read the metrics of a pod. Raises ``ExternalError``.
+    """
     installation = one.installation
     canary = one.canary
     namespaces = {canary.workload_namespace, *(gateway.entry.namespace for gateway in one.gateways)}
     closed = {name for name in namespaces if await changes.find_all(installation.client, NETWORK_POLICIES, name)}
     if not closed:
         return []
+
     own, scraper = await _find_callers(installation, operator.namespace if operator else "")
     needed: list[tuple[Caller | None, Target]] = []
     for gateway in one.gateways:
@@ -67,6 +72,7 @@ async def plan(one: CanaryPlan, operator: Operator | None, store: Store, reader:
             (own if one.reads_gateways else None, target),
             (scraper if gateway in one.scraped_gateways else None, target),
         ]
+
     if one.pods and canary.workload_namespace in closed:
         pod = await installation.client.get(PODS, one.pods[0].namespace, one.pods[0].name)
         versions = [string_map(at(pod, "metadata", "labels"))]
@@ -85,13 +91,17 @@ async def plan(one: CanaryPlan, operator: Operator | None, store: Store, reader:
             *((own, target._replace(port=port)) for port in ports),
             (scraper if one.scraped_port else None, target),
         ]
+
     return [
         change for caller, to in needed if caller for change in await network_policies.plan(installation, caller, to)
     ]
 
 
 async def plan_monitoring(installation: Installation, endpoints: Mapping[str, Endpoint | None]) -> list[Change]:
-    """``endpoints`` are by the name of the program. kube-prometheus isolates both. Raises ExternalError."""
+    """Plans the network policies that let Pullback reach Prometheus and Alertmanager. kube-prometheus isolates both.
+
+    ``endpoints`` are by the name of the program. Raises ``ExternalError``.
+    """
     client = installation.client
     planned = []
     own, _ = await _find_callers(installation, "")
@@ -108,7 +118,7 @@ async def plan_monitoring(installation: Installation, endpoints: Mapping[str, En
 
 
 async def _find_ports(installation: Installation, pod: MeasuredPod, reader: Endpoint | None) -> Sequence[int]:
-    """Those that Pullback reads. Empty if the pod shows that it has no metrics."""
+    """Finds the ports on which Pullback reads the metrics of a pod. Empty if the pod shows that it has no metrics."""
     if pod.endpoints:
         return [yarl.URL(one).port or 0 for one in pod.endpoints]
     unknown = []

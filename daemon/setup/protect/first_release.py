@@ -25,7 +25,7 @@ def list_prepared(store: Store) -> Iterator[CanaryRef]:
 
 
 async def expect_canaries(store: Store, refs: Iterable[CanaryRef]) -> None:
-    """``refs`` are the names of route objects."""
+    """Lets the store treat the route objects that ``refs`` name as canaries, although they are not protected yet."""
     new = {ref for ref in refs if (known := store.canary(store.find_ref(ref))) is None or not _is_established(known)}
     for ref in sorted(new):
         for route in filter(None, (store.route(RouteRef(kind, ref.namespace, ref.name)) for kind in ROUTE_KINDS)):
@@ -38,7 +38,7 @@ async def expect_canaries(store: Store, refs: Iterable[CanaryRef]) -> None:
 
 
 async def lacks_stable_pods(installation: Installation, store: Store, canary: Canary) -> bool:
-    """False if the pods are unknown. The plan of the canary then reports the error."""
+    """Whether stable has no ready pod. False if the pods are unknown: the plan of the canary then reports the error."""
     detection = installation.settings.detection
     finder = KubernetesPodClient(installation.client, port=detection.port, path=detection.path)
     try:
@@ -53,5 +53,5 @@ def _is_established(canary: Canary) -> bool:
 
 
 def _is_stable(backend: Backend) -> bool:
-    """The name "primary" is no sign, because databases have it too."""
+    """Whether the name of a backend ends in "stable". The name "primary" is no sign, because databases have it too."""
     return (backend.subset or backend.service).rpartition("-")[2] == "stable"

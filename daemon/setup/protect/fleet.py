@@ -34,7 +34,10 @@ _CONCURRENCY = 8
 
 @dataclasses.dataclass(slots=True)
 class Fleet:
-    """``plan`` only reads. Without both endpoints, only requests are a signal."""
+    """The canaries that one command protects, and their plans. ``plan`` only reads.
+
+    Without the endpoints of both Prometheus and Alertmanager, only requests are a signal.
+    """
 
     installation: Installation
     store: Store
@@ -45,17 +48,17 @@ class Fleet:
     """Canaries that no longer exist, and whose additions are removed."""
     pods: PodAccess = dataclasses.field(kw_only=True)
     probes: Sequence[Probe] = dataclasses.field(default=(), kw_only=True)
-    """Those of ``--probe``."""
+    """The probes that ``--probe`` names."""
     plans: list[CanaryPlan] = dataclasses.field(default_factory=list, init=False)
     unloaded_groups: shared_rules.Groups = dataclasses.field(default_factory=list, init=False)
     """Rules that a person must load into Prometheus."""
     probe_labels: Mapping[str, str] = dataclasses.field(default=frozendict(), init=False)
-    """Of the test alert, which is about the first of ``possible``."""
+    """The labels of the test alert, which is about the first canary of ``possible``."""
     is_probe_silenced: bool = dataclasses.field(default=True, init=False)
     changes_rules: bool = dataclasses.field(default=False, init=False)
     _operator: Operator | None = dataclasses.field(default=None, init=False)
     _wanted: dict[str, Any] = dataclasses.field(default_factory=dict, init=False)
-    """The settings for the monitoring."""
+    """The settings that the daemon needs to use Prometheus and Alertmanager."""
     _counters: dict[str, RequestMetricSettings] = dataclasses.field(default_factory=dict, init=False)
     """The new entries of ``detection.metrics``, by name. They outlast a second plan, which takes them for known."""
 
@@ -64,22 +67,29 @@ class Fleet:
         return [one for one in self.plans if one.is_possible]
 
     async def plan(self, canaries: Sequence[Canary], *, gates: bool, url: str | None) -> list[Change]:
-        """``url``: the daemon's address for Flagger. Raises ExternalError, and MissingError for a probe."""
+        """Plans all changes that protect these canaries. ``url`` is the daemon's address for Flagger.
+
+        Raises ``ExternalError``, and ``MissingError`` if a path cannot serve as a probe.
+        """
         installation = self.installation
         self.plans = [CanaryPlan(installation, one) for one in canaries]
         self.unloaded_groups = []
+
         planned = await self._plan_each(lambda one: one.plan(self.store, gates=gates, url=url))
         for one in self.possible if self.probes else ():
             planned += await probe_paths.plan(one, self.store, self.pods, self.probes)
         await self._plan_each(self._find_counter)
         installation.expect_metrics(self._counters.values())
+
         search = GatewaySearch(installation.client, installation.settings, "")
         for one in self.possible:
             await one.find_gateways(self.store, search)
         planned += await access.plan(installation, [*one.added_gateways for one in self.possible])
+
         planned += await self._plan_monitoring()
         planned += await self._plan_connections()
         planned += await self._plan_rule_objects()
+
         needed = {gateway.entry.key for one in self.possible for gateway in one.gateways}
         known = installation.protected | {one.canary.ref for one in self.possible}
         leaving = set() if removal.has_others(self.store, known.__contains__) else self.deleted
@@ -91,7 +101,7 @@ class Fleet:
         return list({one.description: one for one in planned}.values())
 
     def render_rules(self, namespace: str) -> shared_rules.Groups:
-        """For a rule file."""
+        """Renders the rules of the canaries of one namespace as groups for a rule file."""
         wanted = {
             one.canary.ref.name: one.rules or () for one in self.possible if one.canary.ref.namespace == namespace
         }
@@ -113,7 +123,8 @@ class Fleet:
         return [*planned for planned in await asyncio.gather(*map(run, self.possible))]
 
     async def _find_counter(self, subject: CanaryPlan) -> list[Change]:
-        """The change of the settings has the result."""
+        """Notes a counter of the canary's pods that ``detection.metrics`` lacks. It plans no change itself: that of the
+        settings has the result."""
         if entry := await pod_counters.find(subject, self.pods):
             self._counters[entry.name] = entry
         return []
@@ -164,7 +175,8 @@ class Fleet:
         return planned
 
     async def _plan_rule_objects(self) -> list[Change]:
-        """A canary whose metrics are unknown at the moment keeps the rules that it has."""
+        """Plans the PrometheusRules of each namespace. A canary whose metrics are unknown at the moment keeps the rules
+        that it has."""
         wanted = defaultdict[str, dict[str, Sequence[Membership]]](dict)
         for ref, rules in (
             *((one.canary.ref, one.rules) for one in self.possible),
@@ -172,6 +184,7 @@ class Fleet:
         ):
             if rules is not None:
                 wanted[ref.namespace][ref.name] = rules
+
         planned = []
         for namespace in sorted(wanted):
             try:
@@ -179,13 +192,17 @@ class Fleet:
             except (MissingError, errors.ExternalError) as error:
                 for one in self.possible:
                     one.no_alerts = one.no_alerts or (str(error) if one.canary.ref.namespace == namespace else "")
+
         self.changes_rules = bool(planned)
         if self._operator and self.prometheus and any(one.expects_alerts for one in self.possible):
             planned += await plan_own_metrics(self._operator, self.prometheus)
         return planned
 
     async def _plan_sets(self, namespace: str, wanted: Mapping[str, Sequence[Membership]]) -> list[Change]:
-        """Earlier rules go after the new ones exist. Both give an alert the same labels, so it notifies once."""
+        """Plans the shared rules for the canaries of one namespace, and the removal of their earlier rules.
+
+        Earlier rules go after the new ones exist. Both give an alert the same labels, so it notifies once.
+        """
         refs = {CanaryRef(namespace, name) for name in wanted}
         if self._operator is None or not any(wanted.values()):
             return await self.additions.plan_rule_removal(refs)

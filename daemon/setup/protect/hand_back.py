@@ -43,12 +43,19 @@ _PROTECTION = (
     annotations.REQUEST_REPEATED,
 )
 _FLAGGER_PROTECTION = (*_PROTECTION, annotations.HELD_AT, suspension.ANNOTATION, webhook_copy.ANNOTATION)
-"""A daemon needs the annotation held-at of a Rollout to let it continue. Flagger continues without its webhooks."""
+"""The annotations that are removed from a Canary of Flagger, which continues without Pullback's webhooks.
+
+A Rollout keeps the annotation held-at, because a daemon needs it to let the Rollout continue.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class HandBack:
-    """``daemon`` is NAMESPACE/NAME of the installation. ``has_daemon``: it runs on, and ends what it has begun."""
+    """Plans how each canary returns to its controller.
+
+    ``daemon`` is NAMESPACE/NAME of the installation. ``has_daemon`` says that the daemon runs on, and ends what it has
+    begun.
+    """
 
     client: KubernetesClient
     view: ClusterView
@@ -59,13 +66,17 @@ class HandBack:
         return self.view.snapshots.active_rollback(canary, None) is not None
 
     def _is_kept_by_daemon(self, canary: Canary) -> bool:
-        """A rollback and a pause need no protection, so they outlast it. A hold ends even if the daemon is down."""
+        """Whether a running daemon keeps the canary rolled back or paused.
+
+        A rollback and a pause need no protection, so they outlast it. A hold ends even if the daemon is down.
+        """
         return self.has_daemon and (self.is_rolled_back(canary) or canary.is_paused or bool(canary.active_alert_pauses))
 
     async def plan(self, canary: Canary) -> list[Change]:
-        """The change of the canary's own object, if it needs one."""
+        """Plans the change of the canary's own object, if it needs one."""
         if canary.is_by_replicas or canary.is_drill:
             return []
+
         edit = Edit(await self._find_borrower(canary).read())
         self._edit(canary, edit)
         kept = webhooks.read(edit.document)
@@ -80,6 +91,7 @@ class HandBack:
         description = "; ".join(action for action, applies in actions.items() if applies)
         if not (description or edit.as_patch()):
             return []
+
         subject = f"{canary.object_kind.kind} {canary.object_ref}"
         for_git = f"Remove the annotation {canary.scope.qualify(annotations.DETECTION)} from {subject}"
         change = Change(
@@ -129,7 +141,8 @@ class HandBack:
         return [loan for loan in loans.list_loans(canary.object_kind.kind) if loan not in kept]
 
     def _keeps_webhook(self, canary: Canary, webhook: webhook_copy.Webhook) -> bool:
-        """A running daemon tells Flagger of an active rollback through its webhook."""
+        """Whether a webhook stays in the Canary. Those of others do, and Pullback's rollback webhook does while a
+        running daemon needs it to tell Flagger of an active rollback."""
         is_asked = self.has_daemon and any(record.is_active for record in self.view.store.records(canary.ref))
         if is_asked and read_webhook_type(webhook) == WebhookType.ROLLBACK:
             return True
@@ -146,11 +159,12 @@ class HandBack:
         return is_held or self.is_rolled_back(canary)
 
     def _can_stable_serve(self, canary: Canary) -> bool:
-        """Otherwise no controller may be told to remove the canary (invariant 9)."""
+        """Whether stable can take the requests. If not, no controller may be told to remove the canary (invariant
+        9)."""
         return can_take_requests(canary, self.view.store.reachable_stable(canary))
 
     async def _prepare_flagger(self, canary: Canary) -> None:
-        """Before Flagger runs again, it learns of a rollback, or gets the weight from which it continues."""
+        """Before Flagger runs again, tells it of a rollback, or writes the weight from which it continues."""
         view = self.view
         # Also with a daemon, because it can be down. A person may lack the permission, which only it needs then.
         if self.is_rolled_back(canary) and rest.is_running(canary) and self._can_stable_serve(canary):

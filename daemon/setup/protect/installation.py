@@ -34,12 +34,12 @@ ADDED_FOR = "pullback.dev/added-for"
 _CHECKSUM = "checksum/discovered"
 _PROTECTED_PREFIX = "protected_"
 _ATTEMPTS = 100
-"""Of commands that run at the same time, one succeeds in each attempt."""
+"""How often a write is tried after conflicts. Of commands that run at the same time, one succeeds in each attempt."""
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 NETWORK_POLICIES = Resource("networking.k8s.io", "v1", "networkpolicies", "NetworkPolicy")
 
 type Edit = Callable[[Mapping[str, Any]], Mapping[str, Any]]
-"""From the present discovered settings to the wanted ones."""
+"""A function from the present discovered settings to the wanted ones."""
 
 
 class Installation:
@@ -54,7 +54,7 @@ class Installation:
         self._release = _name_release(config_map)
         found = [entry["name"] for entry in sequence(at(self.discovered, "detection", "metrics"))]
         self.has_metrics_by_hand = [entry.name for entry in settings.detection.metrics] != found
-        """The values of the chart set ``detection.metrics``. That list replaces the discovered one."""
+        """Whether the values of the chart set ``detection.metrics``. That list replaces the discovered one."""
 
     @override
     def __str__(self) -> str:
@@ -71,7 +71,7 @@ class Installation:
 
     @property
     def gateways_by_hand(self) -> list[GatewaySettings]:
-        """Those in the values of the chart, which also grants their permissions."""
+        """The gateways that the values of the chart name. The chart also grants the permissions for them."""
         discovered = entries.read(self.discovered)
         return [one for one in self.settings.detection.gateways if one not in discovered]
 
@@ -91,7 +91,7 @@ class Installation:
         await self.write_marks(dict.fromkeys(refs, () if is_protected else None))
 
     async def write_marks(self, gateways: Mapping[CanaryRef, Collection[str] | None]) -> None:
-        """``gateways``: the keys of those that each canary needs. None removes its mark."""
+        """Marks each canary as protected, with the keys of the gateways that it needs. None removes its mark."""
         data = {
             _name_mark(ref): None if keys is None else " ".join(sorted({*keys, *self.gateways_of([ref])}))
             for ref, keys in gateways.items()
@@ -101,10 +101,11 @@ class Installation:
         )
 
     async def read_owners(self) -> changes.Owners:
-        """Kubernetes deletes an object with these owners after the uninstall, which then needs no permission for it.
+        """Reads the owner for the objects that ``protect`` adds: the chart's ClusterRole for viewers.
 
-        Only an object without a namespace can own those of other namespaces. Empty if this release has no ClusterRole
-        for viewers, or the person may not read it.
+        Kubernetes deletes an object with this owner after the uninstall, which then needs no permission for it. Only an
+        object without a namespace can own those of other namespaces. The result is empty if this release has no such
+        role, or the person may not read it.
         """
         kind = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole"}
         name = f"{self.name}-viewer"
@@ -137,7 +138,8 @@ class Installation:
         return f"http://{self.name}.{self.namespace}" + ("" if 80 in ports else f":{ports[0]}")
 
     async def read_password(self, namespace: str) -> str:
-        """Empty if webhooks need no credentials. Raises MissingError."""
+        """Derives the password of the webhooks of a namespace. Empty if webhooks need no credentials. Raises
+        ``MissingError``."""
         flagger = self.settings.web.flagger
         if flagger.allow_anonymous:
             return ""
@@ -152,11 +154,14 @@ class Installation:
         return webhook_password(base64.b64decode(data[key]).decode("utf-8-sig").strip(), namespace)
 
     def plan_settings(self, description: str, discovered: Mapping[str, Any] | None) -> Change:
-        """None removes the settings."""
+        """Plans to replace the discovered settings. None removes them."""
         return self._plan_edit(description, lambda _: discovered or {})
 
     async def plan_update(self, description: str, edit: Edit) -> list[Change]:
-        """Empty if the pods have the result. ``edit`` runs again on what another command has written meanwhile."""
+        """Plans to edit the discovered settings and to restart the pods. Empty if the pods already have the result.
+
+        ``edit`` runs again on what another command has written meanwhile.
+        """
         if edit(self.discovered) != self.discovered:
             return [self._plan_edit(description, edit)]
         if await self._build_restart() is None:
@@ -196,7 +201,10 @@ class Installation:
         await conflicts.retry(attempt, attempts=_ATTEMPTS)
 
     async def _build_restart(self) -> dict[str, Any] | None:
-        """None if the Deployment is current. It is read first, so that no older checksum replaces a newer one."""
+        """Builds the patch that restarts the pods with the present settings. None if the Deployment is current.
+
+        The Deployment is read before the ConfigMap, so that no older checksum replaces a newer one.
+        """
         deployment = await self._find_deployment()
         text = at(await self.client.get(CONFIG_MAPS, self.namespace, self.name), "data", DISCOVERED_FILE)
         checksum = hashlib.sha256(text.encode()).hexdigest() if text else None
@@ -220,10 +228,14 @@ class Installation:
     async def plan_policy(
         self, suffix: str, target: str, rules: Sequence[Mapping[str, Any]], labels: Mapping[str, str]
     ) -> list[Change]:
-        """Without the policy of the chart, an additional one would forbid all other connections."""
+        """Plans a NetworkPolicy that lets Pullback reach ``target``.
+
+        It plans none if the chart has no policy, because an additional one would then forbid all other connections.
+        """
         policy = await changes.find(self.client, NETWORK_POLICIES, self.namespace, self.name)
         if policy is None:
             return []
+
         # Kubernetes deletes it together with the policy of the chart.
         kind = {"apiVersion": NETWORK_POLICIES.api_version, "kind": NETWORK_POLICIES.kind}
         owner = {**kind, "name": self.name, "uid": policy["metadata"]["uid"]}
@@ -237,6 +249,7 @@ class Installation:
             },
             "spec": {"podSelector": policy["spec"]["podSelector"], "policyTypes": ["Egress"], "egress": rules},
         }
+
         planned = await changes.plan_object(self.client, NETWORK_POLICIES, manifest, f"let Pullback reach {target}")
         # In Git, the chart derives these rules from its values.
         return [dataclasses.replace(one, manifest=None) for one in planned]

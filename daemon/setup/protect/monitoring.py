@@ -29,15 +29,17 @@ _PROGRAMS = {
     "prometheus": ({"prometheus": {9090}}, {"thanos-query": {9090, 10902}, "vmsingle": {8428, 8429}}),
     "alertmanager": ({"alertmanager": {9093}},),
 }
-"""Parts of the names of Services, with their ports. A later group counts only if the earlier ones have none."""
+"""For each program, groups of parts of the names of its Services, with their ports. A later group counts only if the
+earlier ones find no Service."""
 OPENSHIFT_NAMESPACE = "openshift-monitoring"
 _OPENSHIFT = {"prometheus": ("thanos-querier", 9091), "alertmanager": ("alertmanager-main", 9094)}
-"""Its other Services name ports on which the programs accept only local connections."""
+"""The Service and port of each program in OpenShift. Its other Services name ports on which the programs accept only
+local connections."""
 _NAME_LABELS = ("app.kubernetes.io/name", "app.kubernetes.io/component", "app")
 _TIMEOUT = aiohttp.ClientTimeout(total=15)
 _MAX_BYTES = 64 * 1024 * 1024
 _MAX_VALUES = 5_000_000
-"""About what so many bytes of series have."""
+"""The most JSON values in an answer: about as many as ``_MAX_BYTES`` of series have."""
 
 type Service = Mapping[str, Any]
 
@@ -50,6 +52,7 @@ def find_url(program: str, services: Sequence[Service], preferred_namespace: str
     services = [one for one in services if not one["metadata"]["namespace"].startswith("openshift-")]
     if has_platform and not any(_find_port(group, one) for group in _PROGRAMS[program] for one in services):
         return f"https://{platform}:{secure_port}"
+
     groups = ([(one, port) for one in services if (port := _find_port(group, one))] for group in _PROGRAMS[program])
     found = next(filter(None, groups), [])
     # Charts and the operator add a headless Service for the same pods.
@@ -58,6 +61,7 @@ def find_url(program: str, services: Sequence[Service], preferred_namespace: str
         (one, port) for one, port in found if not (_is_headless(one) and one["metadata"]["namespace"] in with_address)
     ]
     found = [(one, port) for one, port in found if one["metadata"]["namespace"] == preferred_namespace] or found
+
     urls = [f"http://{one['spec'].get('externalName') or _host(one)}:{port}" for one, port in found]
     if len(urls) != 1:
         seen = (
@@ -93,9 +97,9 @@ def _host(service: Service) -> str:
 
 
 class Endpoint:
-    """Reaches a Service through the proxy of the API server, else through ``session``, which can forward a port.
+    """The HTTP API of a program, as this computer calls it. ``url`` is the address for the daemon.
 
-    ``url`` is the address for the daemon.
+    It reaches a Service through the proxy of the API server, else through ``session``, which can forward a port.
     """
 
     def __init__(
@@ -114,26 +118,26 @@ class Endpoint:
         name, namespace, suffix, *_ = (*(self.url.host or "").split("."), "", "")
         is_service = suffix == "svc" or f"{self.url.host}.svc" in map(_host, services)
         self.namespace = namespace if is_service else ""
-        """Empty unless the address is a Service."""
+        """The namespace of the program's Service. Empty unless the address is a Service."""
         self._proxy = locate_service_proxy(namespace, name, self.url) if is_service else ""
         self._target = self.url
         """The address for this computer."""
 
     def reached_at(self, url: yarl.URL, proxy: str = "") -> Endpoint:
-        """The same program, called in another way."""
+        """Returns an endpoint of the same program that this computer calls at ``url``, or through ``proxy``."""
         other = copy.copy(self)
         other._target = url  # noqa: SLF001
         other._proxy = proxy  # noqa: SLF001
         return other
 
     def within(self, cluster_labels: Mapping[str, str]) -> Endpoint:
-        """The same program, whose queries leave out other clusters."""
+        """Returns an endpoint of the same program whose queries leave out other clusters."""
         other = copy.copy(self)
         other.cluster_labels = cluster_labels
         return other
 
     def of_pod(self, namespace: str, name: str, url: yarl.URL) -> Endpoint:
-        """Port and path of ``url`` on a pod. It gets no credentials."""
+        """Returns an endpoint for the port and path of ``url`` on a pod. The pod gets no credentials."""
         pod = PodPort(namespace, name, url.port or 0)
         other = self.reached_at(
             url.with_host(name_pod(pod)), f"/api/v1/namespaces/{namespace}/pods/{name}:{pod.port}/proxy"
@@ -142,7 +146,7 @@ class Endpoint:
         return other
 
     async def find_replicas(self, client: KubernetesClient) -> list[Endpoint]:
-        """Each pod of a Service, because replicas of Alertmanager do not share alerts."""
+        """Returns an endpoint for each pod of the Service, because replicas of Alertmanager do not share alerts."""
         url = self.url
         pods = await find_pods_at(client, url) if self.namespace and url.scheme == "http" else []
         replicas = [self.of_pod(one.namespace, one.pod, url.with_port(one.port)) for one in pods]
@@ -155,7 +159,8 @@ class Endpoint:
         return str(self.url.with_user(None))
 
     async def read_configuration(self, path: str, section: str, field: str) -> Mapping[str, Any]:
-        """The YAML in a field of the answer. Empty if the program does not show it, as Thanos does not."""
+        """Reads the YAML configuration in a field of the answer. Empty if the program does not show it, as Thanos does
+        not."""
         try:
             answer = await self.call("GET", path)
         except (errors.NotFound, errors.Rejected) as error:
@@ -168,26 +173,28 @@ class Endpoint:
         return mapping(document)
 
     async def call(self, method: str, path: str, body: Any = None, **query: str) -> Any:
-        """The JSON of the answer. Raises ExternalError."""
+        """Sends a request, and returns the JSON of the answer. Raises ``ExternalError``."""
         try:
             return json_reader.loads(await self._send(method, path, body, query) or "null", values=_MAX_VALUES)
         except json_reader.MalformedJsonError as error:
             raise errors.Unavailable(f"{method} {self}{path}: cannot read the answer: {error}") from error
 
     async def query(self, text: str) -> Any:
-        """An instant query. It is sent as a form, because a URL has a limit."""
+        """Runs an instant query. It is sent as a form, because a URL has a length limit."""
         text = select_cluster(text, self.cluster_labels)
         return await self.call("POST", "/api/v1/query", yarl.URL.build(query={"query": text}).raw_query_string.encode())
 
     async def read_series(self, query: str) -> list[Series]:
-        """Raises ExternalError, also for a partial answer."""
+        """Runs a query, and returns the labels and value of each series. Raises ``ExternalError``, also for a partial
+        answer."""
         answer = mapping(await self.query(query))
         if problem := describe_missing_data(answer):
             raise errors.Unavailable(f"{self}: {problem}")
         return [(one["metric"], float(one["value"][1])) for one in sequence(at(answer, "data", "result"))]
 
     async def read_text(self, names: Collection[str]) -> str:
-        """The metrics of a pod that begin with these ``names``, see ``select_totals``. Raises ExternalError."""
+        """Reads the metrics of a pod that begin with these ``names``. See ``select_totals``. Raises
+        ``ExternalError``."""
         keep = functools.partial(_select_metrics, str(self._target.with_user(None)), frozenset(names))
         return (await self._send(method="GET", path="", body=None, query=dict(self._target.query), keep=keep)).decode()
 
@@ -200,6 +207,7 @@ class Endpoint:
         kind = "application/x-www-form-urlencoded" if isinstance(body, bytes) else "application/json"
         headers = self.access.read_headers(str(self))
         tls = self.access.read_tls(str(self))
+
         if self._proxy and not headers:
             try:
                 proxied = send_through_proxy(
@@ -211,6 +219,7 @@ class Endpoint:
             except (aiohttp.ClientError, OSError) as error:
                 before = f" (through the API server: {http_responses.describe(error)})"
             self._proxy = ""
+
         try:
             url = self._target.with_path(path)
             data = body if body is None or isinstance(body, bytes) else json.dumps(body)
@@ -259,7 +268,11 @@ def _require_success(request: str, status: int, raw: bytes) -> bytes:
 def find_endpoint(
     program: str, url: str, services: Sequence[Service], build: Callable[[str], Endpoint], preferred_namespace: str = ""
 ) -> Endpoint:
-    """A loopback address, such as that of a port-forward, only serves this computer. Raises MissingError."""
+    """Builds the endpoint of a program at ``url``, or at its Service if ``url`` is empty. Raises ``MissingError``.
+
+    A loopback address, such as that of a port-forward, only serves this computer, so the daemon gets that of the
+    Service.
+    """
     if not url:
         return build(find_url(program, services, preferred_namespace))
     if not _is_loopback(url):

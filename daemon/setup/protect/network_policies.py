@@ -23,7 +23,7 @@ type Document = Mapping[str, Any]
 
 
 class Caller(NamedTuple):
-    """``pod`` stands for all pods with the labels ``selector``."""
+    """The program that opens a connection. ``pod`` stands for all pods with the labels ``selector``."""
 
     name: str
     namespace: str
@@ -32,7 +32,10 @@ class Caller(NamedTuple):
 
 
 class Target(NamedTuple):
-    """``pod`` runs, and ``versions`` are the labels of all pods like it. ``metadata`` is for the new policy."""
+    """The pods and the port that a caller must reach.
+
+    ``pod`` is a running one, and ``versions`` are the labels of all pods like it. ``metadata`` is for the new policy.
+    """
 
     name: str
     pod: Document
@@ -42,14 +45,17 @@ class Target(NamedTuple):
 
 
 async def plan(installation: Installation, caller: Caller, target: Target) -> list[Change]:
-    """Empty if the connection is open. Raises ExternalError."""
+    """Plans the policies that open the connection from ``caller`` to ``target``. Empty if it is open. Raises
+    ``ExternalError``."""
     client = installation.client
     namespace = target.pod["metadata"]["namespace"]
     policies = await changes.find_all(client, NETWORK_POLICIES, namespace)
     if not policies or at(target.pod, "spec", "hostNetwork"):
         return []
+
     if all(at(one.pod, "metadata", "annotations", _AMBIENT) == "enabled" for one in (caller, target)):
         target = target._replace(port=_TUNNEL_PORT)
+
     planned = []
     for blocking in find_blocking(
         policies, caller, await label_selectors.read_namespace(client, caller.namespace), target
@@ -64,6 +70,7 @@ async def plan(installation: Installation, caller: Caller, target: Target) -> li
         }
         manifest = {**kind, "metadata": metadata, "spec": build_opening(blocking, caller, target)}
         owned = {**metadata, "ownerReferences": [{**kind, "name": name, "uid": blocking["metadata"]["uid"]}]}
+
         purpose = f"let {caller.name} reach port {target.port} of {target.name}, which the policy {name} blocks"
         comment = (
             f"Keep NetworkPolicy {namespace}/{metadata['name']} only as long as {name}. Alone, it isolates the pods."
@@ -124,7 +131,7 @@ def _has_caller(rule: Document, caller: Caller, namespace_labels: Mapping[str, s
 
 
 def build_opening(blocking: Document, caller: Caller, target: Target) -> dict[str, Any]:
-    """The spec of a policy with one rule."""
+    """Builds the spec of a policy with one rule, which admits the caller to the pods that ``blocking`` isolates."""
     selector = dict(mapping(at(blocking, "spec", "podSelector")))
     for key in (key for key in _APPLICATION_LABELS if all(key in one for one in target.versions)):
         own = {"key": key, "operator": "In", "values": sorted({one[key] for one in target.versions})}

@@ -35,7 +35,7 @@ _AFTER_FIX = "deploy the next version, and run `pullback unprotect --all`"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class OtherObjects:
-    """Each method adds its changes to ``removal``."""
+    """Plans to give back the objects beside a canary's own. Each method adds its changes to ``removal``."""
 
     hand_back: HandBack
     removal: Removal
@@ -85,7 +85,10 @@ class OtherObjects:
     # -- objects that the records of a canary name
 
     def plan_replicas(self, canary: Canary) -> None:
-        """A manifest with an autoscaler states no replicas, so no deployment would end the 0."""
+        """Plans to restore the replicas of a Deployment that Pullback has scaled to 0.
+
+        A manifest with an autoscaler states no replicas, so no deployment would end the 0.
+        """
         workload = self._store.workload(canary)
         scale_downs = [record.finish for record in self._store.revisions(canary.ref)]
         cleanups = [record.cleanup for record in self._store.records(canary.ref)]
@@ -100,7 +103,8 @@ class OtherObjects:
         self.removal.changes.append(Change(f"{subject}: restore spec.replicas to {replicas}", scale))
 
     def plan_route_fields(self, canary: Canary) -> None:
-        """A daemon gives up the fields of a route a second after its write."""
+        """Plans to give up Pullback's ownership of fields of routes, if no daemon runs. A daemon does that itself, a
+        second after its write."""
         for route in self._store.routes(canary):
             if route.has_own_fields and not (route.controller_owner or self.hand_back.has_daemon):
                 release = functools.partial(self.hand_back.view.routes.release_fields, route.ref)
@@ -122,7 +126,8 @@ class OtherObjects:
             await self._plan_resumption(owner, canary.ref, needed)
 
     async def _plan_resumption(self, owner: GitOpsOwner, ref: CanaryRef, needed: Set[str]) -> None:
-        """``needed`` are the holders whose rollback or revert Git would undo."""
+        """Plans to end the suspension of a GitOps object for one canary. ``needed`` are the holders whose rollback or
+        revert Git would undo."""
         client = GitOpsClient(self.hand_back.client)
         state = await client.read(owner, None)
         if state is None or state.suspension is None:
@@ -130,7 +135,7 @@ class OtherObjects:
         own = tuple(holder for holder in state.suspension.holders if holder.startswith((f"{ref}/", name_holder(ref))))
 
         async def resume() -> None:
-            """Several canaries can share the object, so it is read again."""
+            """Ends the suspension. Several canaries can share the object, so it is read again."""
             latest = await client.read(owner, None)
             if latest is not None and (step := gitops.plan_resumption(latest, own)):
                 await write_resumption(client, latest, step)

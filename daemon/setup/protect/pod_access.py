@@ -19,25 +19,27 @@ _EVERY_METRIC = ("",)
 
 
 class PodAccess:
-    """Goes through the proxy of the API server, else through ``session``, which can forward a port."""
+    """Calls pods through the proxy of the API server, else through ``session``, which can forward a port."""
 
     def __init__(self, api: ApiConnection, session: aiohttp.ClientSession) -> None:
         self._api = api
         self._session = session
 
     async def read_metrics(self, pod: MeasuredPod, url: str) -> str:
-        """Raises ExternalError."""
+        """Reads all metrics that the pod serves at ``url``. Raises ``ExternalError``."""
         endpoint = Endpoint(url, (), self._api, self._session, access=ANONYMOUS)
         return await endpoint.of_pod(pod.namespace, pod.name, yarl.URL(url)).read_text(_EVERY_METRIC)
 
     async def read_status(self, pod: MeasuredPod, url: str) -> int:
-        """Follows no redirect. Raises Unavailable.
+        """Sends a GET to the pod, and returns the HTTP status. Follows no redirect. Raises ``Unavailable``.
 
-        The API server reports its own failures with the same statuses as a pod, so a failure is tried again.
+        The API server reports its own failures with the same statuses as a pod, so a failure is tried again by a
+        forwarded port.
         """
         target = yarl.URL(url, encoded=True)
         port = PodPort(pod.namespace, pod.name, target.port or 0)
         proxy = f"/api/v1/namespaces/{port.namespace}/pods/{port.pod}:{port.port}/proxy{target.raw_path}"
+
         proxied = 0
         with contextlib.suppress(aiohttp.ClientError, OSError):
             sending = self._api.send(
@@ -47,6 +49,7 @@ class PodAccess:
                 proxied = response.status
         if 200 <= proxied < 400:
             return proxied
+
         try:
             forwarded = target.with_host(name_pod(port))
             async with self._session.get(forwarded, headers=HEADERS, allow_redirects=False, timeout=_TIMEOUT) as answer:

@@ -21,15 +21,17 @@ from daemon.util import errors
 from daemon.util.parsing.lenient import at, mapping, sequence, text
 
 _SECONDS = 20.0
-"""For all ports of one pod. A firewall can drop each read."""
+"""The time limit for reading all ports of one pod. A firewall can drop each read."""
 _INJECTION = "instrumentation.opentelemetry.io/inject-"
 
 
 async def find(subject: CanaryPlan, access: PodAccess) -> RequestMetricSettings | None:
-    """The entry that ``detection.metrics`` lacks. What only a person can decide becomes a warning of ``subject``."""
+    """Finds the entry that ``detection.metrics`` lacks for the pods of a canary. What only a person can decide becomes
+    a warning of ``subject``."""
     is_measured = Source.PODS in protection.read_measured(subject.canary)
     if is_measured or not (subject.reads_pods and subject.pods) or subject.pods[0].has_sidecar:
         return None
+
     pod = subject.pods[0]
     found = None
     with contextlib.suppress(TimeoutError):
@@ -41,6 +43,7 @@ async def find(subject: CanaryPlan, access: PodAccess) -> RequestMetricSettings 
                 paths = (*pod.probe_paths, yarl.URL(url).path, *(probe.path for probe in subject.probes))
                 if found := own_counters.find(page, paths):
                     break
+
     if found is not None:
         return _accept(subject, found)
     with contextlib.suppress(errors.ExternalError):
@@ -78,7 +81,8 @@ def _accept(subject: CanaryPlan, found: OwnCounter) -> RequestMetricSettings | N
 
 
 def advise_on_opentelemetry(pod: Mapping[str, Any]) -> str:
-    """Empty unless the pod has an SDK of OpenTelemetry that serves no metrics."""
+    """Says how to let Pullback read the pod. Empty unless the pod has an SDK of OpenTelemetry that serves no
+    metrics."""
     containers = sequence(at(pod, "spec", "containers"))
     variables = {
         text(one.get("name")): text(one.get("value")) for each in containers for one in sequence(each.get("env"))

@@ -20,9 +20,9 @@ from daemon.util.parsing import formats
 
 _POLL_SECONDS = 0.5
 _GOSSIP_SECONDS = 2.0
-"""Until all replicas of Alertmanager have a silence."""
+"""The time until all replicas of Alertmanager have a silence."""
 _MARGIN = datetime.timedelta(minutes=10)
-"""For the clock of the user's computer."""
+"""A margin around the times of the test alert, because the clock of the user's computer can be wrong."""
 
 
 def build_labels(ref: CanaryRef, names: alert.LabelNames) -> dict[str, str]:
@@ -31,7 +31,7 @@ def build_labels(ref: CanaryRef, names: alert.LabelNames) -> dict[str, str]:
 
 
 class Probe:
-    """The daemon answers the alert of a drill about a real canary with an Event."""
+    """Sends the alert of a drill about a real canary, and waits for the Event with which the daemon answers it."""
 
     def __init__(
         self, installation: Installation, alertmanager: Endpoint, ref: CanaryRef, clock: system.Clock, timeout: float
@@ -43,7 +43,10 @@ class Probe:
         self._timeout = timeout
 
     async def run(self, labels: Mapping[str, str], *, is_silenced: bool) -> None:
-        """Raises MissingError. Polling also finds a silenced probe; a webhook needs one without a silence."""
+        """Sends the test alert, and waits for the answer. Raises ``MissingError`` if it is missing or wrong.
+
+        Polling also finds a silenced alert, but a webhook needs one without a silence.
+        """
         identity = labels[alert.DRILL_ID_LABEL]
         now = self._clock.now()
         replicas = await self._alertmanager.find_replicas(self._installation.client)
@@ -61,6 +64,7 @@ class Probe:
             # It expires after the alert, so that nobody is notified if this command is killed.
             await call("POST", "/api/v2/silences", build_silence(labels, start, end + _MARGIN))
             await asyncio.sleep(_GOSSIP_SECONDS)
+
         await call("POST", "/api/v2/alerts", [{"labels": labels, **_span(start, end)}])
         try:
             await self._wait_for_answer(identity)

@@ -29,7 +29,8 @@ _OWN_ANALYSIS = (
 
 
 async def plan(subject: CanaryPlan, store: Store, access: PodAccess, wanted: Sequence[Probe]) -> list[Change]:
-    """Raises MissingError if a path cannot serve as a probe."""
+    """Tries each path on a pod of stable, and plans the annotation. Raises ``MissingError`` if a path cannot serve as a
+    probe."""
     canary = subject.canary
     if canary.analysis_lookback == math.inf:
         raise MissingError(_OWN_ANALYSIS)
@@ -45,7 +46,7 @@ async def plan(subject: CanaryPlan, store: Store, access: PodAccess, wanted: Seq
 
 
 def _find_port(subject: CanaryPlan, store: Store) -> str:
-    """The one to which the Service of stable leads."""
+    """Finds the port for a probe that names none: the one to which the Service of stable leads."""
     canary = subject.canary
     services = store.services(canary.workload_namespace)
     service = services.get(canary.stable_service) or services.get(canary.service)
@@ -58,7 +59,7 @@ def _find_port(subject: CanaryPlan, store: Store) -> str:
 
 
 async def _try(access: PodAccess, pod: MeasuredPod, probe: Probe) -> str:
-    """What is wrong with the answer. Empty if nothing is."""
+    """Sends the probe to the pod, and returns what is wrong with the answer. Empty if nothing is."""
     if not (url := locate_probe(pod, probe)):
         return f"the pod {pod.name} has no port {probe.port}"
     try:
@@ -73,7 +74,10 @@ async def _try(access: PodAccess, pod: MeasuredPod, probe: Probe) -> str:
 
 
 async def _suggest(subject: CanaryPlan, access: PodAccess) -> str:
-    """The end of a refusal. These paths are only named: the team must say that they are safe to call."""
+    """Suggests paths that stable serves, for the end of an error message.
+
+    These paths are only named: the team must say that they are safe to call.
+    """
     pod = subject.pods[0]
     endpoints: Sequence[EndpointCounters] = ()
     for url in pod.endpoints[pod.has_sidecar :] or pod.guesses:
@@ -87,7 +91,8 @@ async def _suggest(subject: CanaryPlan, access: PodAccess) -> str:
 
 
 def _can_be_probe(endpoint: EndpointCounters) -> bool:
-    """The name of a write begins with its method, and a template has a placeholder."""
+    """Whether an endpoint is a literal path whose requests mostly succeed. The name of a write begins with its method,
+    and a template has a placeholder."""
     is_literal = endpoint.name.startswith("/") and ":" not in endpoint.name and parse_probe(endpoint.name) is not None
     return is_literal and sum(count for _, count in endpoint.statuses) <= _MAX_BAD_SHARE * endpoint.requests
 

@@ -22,7 +22,10 @@ _FIELDS = {PROMETHEUS_RULES: "rule", POD_MONITORS: "podMonitor", SERVICE_MONITOR
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Operator:
-    """``spec`` is that of the ``Prometheus`` object in ``namespace``. It is empty if there is none."""
+    """Places rules and monitors where the operator's Prometheus loads them.
+
+    ``spec`` is that of the ``Prometheus`` object in ``namespace``. It is empty if there is none.
+    """
 
     installation: Installation
     namespace: str
@@ -30,7 +33,8 @@ class Operator:
 
     @classmethod
     async def find(cls, installation: Installation, namespace: str) -> Operator:
-        """``namespace`` is that of the queried Service, or empty. Raises ExternalError."""
+        """Finds the ``Prometheus`` object. ``namespace`` is that of the queried Service, or empty. Raises
+        ``ExternalError``."""
         for scope in dict.fromkeys((namespace or None, None)):
             found = await changes.find_all(installation.client, PROMETHEUSES, scope)
             for one in sorted(found, key=lambda one: "ruleSelector" not in one["spec"]):
@@ -44,11 +48,13 @@ class Operator:
 
     @property
     def enforced_label(self) -> str:
-        """If it is set, a rule sees only the series that have its own namespace in this label."""
+        """The ``enforcedNamespaceLabel`` of Prometheus. If it is set, a rule sees only the series that have its own
+        namespace in this label."""
         return text(self.spec.get("enforcedNamespaceLabel"))
 
     async def place(self, resource: Resource, subject: str) -> tuple[str, dict[str, str]]:
-        """The namespace and the labels of an object about the namespace ``subject``. Raises MissingError."""
+        """The namespace and the labels with which Prometheus loads an object about the namespace ``subject``. Raises
+        ``MissingError``."""
         field = _FIELDS[resource]
         labels = label_selectors.satisfy(mapping(self.spec.get(f"{field}Selector")))
         is_confined = self.enforced_label or (
@@ -67,7 +73,8 @@ class Operator:
         )
 
     async def select_monitored(self, series: Sequence[Series]) -> list[Series]:
-        """Without the series of a PodMonitor that ``unprotect`` has deleted. Prometheus shows them for some minutes."""
+        """Returns the series without those of a PodMonitor that ``unprotect`` has deleted. Prometheus shows those for
+        some minutes."""
         deleted = set()
         for job in {labels.get("job", "") for labels, _ in series}:
             namespace, _, name = job.partition("/")
@@ -79,7 +86,10 @@ class Operator:
     async def plan_monitor(
         self, resource: Resource, metadata: Mapping[str, Any], spec: Mapping[str, Any], purpose: str
     ) -> list[Change]:
-        """Empty if the object exists like this. Raises NotFound if its kind is not installed, and MissingError."""
+        """Plans a PodMonitor or ServiceMonitor. Empty if it exists like this.
+
+        Raises ``NotFound`` if its kind is not installed, and ``MissingError``.
+        """
         client = self.installation.client
         name = metadata["name"]
         namespace, labels = await self.place(resource, spec["namespaceSelector"]["matchNames"][0])
@@ -87,6 +97,7 @@ class Operator:
         present, _ = await client.list(resource, namespace, fields=f"metadata.name={name}")
         if any(one["spec"] == spec and labels.items() <= one["metadata"].get("labels", {}).items() for one in present):
             return []
+
         metadata = {"namespace": namespace, **metadata, "labels": labels}
         manifest = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata, "spec": spec}
         description = f"{resource.kind} {namespace}/{name}: {purpose}"

@@ -20,8 +20,9 @@ from daemon.util.concurrency import conflicts
 from daemon.util.parsing.lenient import at, sequence, string_map, text
 
 _NAMESPACE = "pullback.dev/canary-namespace"
+"""A label of a PrometheusRule: the namespace of the canaries that share its rules."""
 _MEMBERS = "pullback.dev/canaries"
-"""A label, and an annotation with NAME=STEM for each canary."""
+"""An annotation of a PrometheusRule, with NAME=STEM for each canary that shares its rules."""
 _ATTEMPTS = 100
 _SHOWN_NAMES = 3
 
@@ -43,7 +44,8 @@ def _read_set(document: Document) -> RuleSet:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class RuleObjects:
-    """Those in the namespace ``place`` for the canaries of ``namespace``. ``daemon`` is NAMESPACE/NAME."""
+    """The PrometheusRules in the namespace ``place`` for the canaries of ``namespace``. ``daemon`` is NAMESPACE/NAME of
+    the installation."""
 
     client: KubernetesClient
     daemon: str
@@ -53,7 +55,10 @@ class RuleObjects:
     owners: changes.Owners = ()
 
     async def plan(self, wanted: Mapping[str, Sequence[Membership]]) -> list[Change]:
-        """``wanted`` is by the name of the canary. Raises NotFound if the kind is not installed."""
+        """Plans the changes that give each canary the rules in ``wanted``, which is by the name of the canary.
+
+        Raises ``NotFound`` if the kind is not installed.
+        """
 
         async def write() -> None:
             for change in await self._compare(wanted):
@@ -71,7 +76,8 @@ class RuleObjects:
         return {ADDED_FOR: self.daemon.partition("/")[0], _NAMESPACE: self.namespace}
 
     async def _compare(self, wanted: Mapping[str, Sequence[Membership]]) -> list[Change]:
-        """A canary enters its new set before it leaves the old one."""
+        """Lists the changes from the present objects to the wanted ones. A canary enters its new set before it leaves
+        the old one."""
         selector = ",".join(f"{name}={value}" for name, value in self._marks.items())
         documents, _ = await self.client.list(PROMETHEUS_RULES, self.place, labels=selector)
         present = {one["metadata"]["name"].rpartition(".")[2]: one for one in documents}

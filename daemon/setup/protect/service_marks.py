@@ -1,6 +1,6 @@
 """The annotation that keeps the protection of a canary without a controller on its stable Service (invariant 28).
 
-A pipeline can delete or replace every other object of a canary. Its value is the name of the service.
+A pipeline can delete or replace every other object of a canary. The value of the annotation is the name of the service.
 """
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
@@ -36,12 +36,16 @@ def list_marked(store: Store) -> set[CanaryRef]:
 
 
 def add_other_names(store: Store, refs: Iterable[CanaryRef]) -> set[CanaryRef]:
-    """Alert rules and settings can have each name of a service."""
+    """Returns these canaries under all names of their services, because alert rules and settings can have each of
+    them."""
     return {name for ref in refs for name in (ref, *store.list_names(store.find_ref(ref)))}
 
 
 def plan_removal(client: KubernetesClient, store: Store, is_selected: Callable[[CanaryRef], bool]) -> Iterator[Change]:
-    """Also cleans the main Ingresses, which are not the objects of their canaries during a release."""
+    """Plans to remove the protection from the stable Services of the selected canaries.
+
+    It also cleans the main Ingresses, which are not the objects of their canaries during a release.
+    """
     canaries = [canary for canary in store.canaries() if is_selected(canary.ref) and not canary.has_controller]
     stable = {backend.key for canary in canaries for backend in canary.backends.stable}
     for spec in _find_marked(store):

@@ -12,7 +12,7 @@ from daemon.util.parsing.fields import read_list, read_mapping
 ALERT_NAMES = "Canary.+"
 _OF_ONE_SERVER = re.compile(r"replica|shard")
 _OF_RULES = frozenset({"alertname", "severity", "namespace", "canary"})
-"""The value of a rule replaces that of an external label."""
+"""The labels that alert rules set themselves. The value of a rule replaces that of an external label."""
 
 
 def read_external_labels(prometheus: Mapping[str, Any]) -> dict[str, str]:
@@ -30,12 +30,20 @@ def read_external_labels(prometheus: Mapping[str, Any]) -> dict[str, str]:
 
 
 def build_correlation(external: Mapping[str, str]) -> dict[str, Any]:
-    """The operator's label ``prometheus`` names one server. Others of the same cluster may send webhooks too."""
+    """Builds the settings ``correlation`` from external labels.
+
+    It leaves out the operator's label ``prometheus``, which names one server: others of the same cluster may send
+    webhooks too.
+    """
     return {"external_labels": {name: value for name, value in external.items() if name != "prometheus"}}
 
 
 def merge(present: Mapping[str, Any], wanted: Mapping[str, Any], *, is_shared: bool) -> dict[str, Any]:
-    """``is_shared``: other canaries can need the polling of alerts, even if Alertmanager routes those of this one."""
+    """Merges the wanted settings into the present ones.
+
+    ``is_shared`` says that other canaries can need the polling of alerts, even if Alertmanager routes those of this
+    one.
+    """
     merged = {**present, **wanted}
     polled = read_mapping(present, "alert_polling").get("match") or [""]
     if is_shared and ALERT_NAMES in polled[0]:
@@ -47,7 +55,8 @@ def merge(present: Mapping[str, Any], wanted: Mapping[str, Any], *, is_shared: b
 def build_polling(
     url: str, routing: Mapping[str, Any], external: Mapping[str, str], *canaries: Canary
 ) -> dict[str, Any]:
-    """Polling needs no change of Alertmanager, so it cannot affect other alerts."""
+    """Builds the settings ``alert_polling``. Polling needs no change of Alertmanager, so it cannot affect other
+    alerts."""
     labels = {**external, "alertname": "CanaryHighErrorRate", "severity": "critical"}
     alerts = [labels | {"namespace": one.workload_namespace, "canary": one.ref.name} for one in canaries]
     own = alert_delivery.find_own_receivers(routing)

@@ -17,19 +17,24 @@ from daemon.util import errors, system
 _POLL_SECONDS = 0.5
 _CHECK_AGAIN_SECONDS = 3.0
 _PATIENCE_SECONDS = 45.0
-"""Once Prometheus has loaded the rules of one canary, the others get this time for two scrapes and an evaluation."""
+"""How long the other canaries may take once Prometheus has loaded the rules of one: two scrapes and an evaluation."""
 
 
 async def verify(fleet: Fleet, clock: system.Clock, timeout: float, report: Callable[[str], None]) -> None:
-    """Gives each plan its ``signals`` and ``detail``, or says what is ``missing``. Raises MissingError for all."""
+    """Gives each plan its ``signals`` and ``detail``, or says what is ``missing``.
+
+    Raises ``MissingError`` for a problem that concerns all canaries.
+    """
     installation = fleet.installation
     plans = [one for one in fleet.plans if not one.missing]
     if not plans:
         return
     if problem := await definitions.describe_outdated(installation.client):
         raise MissingError(f"{problem}; run `{definitions.UPDATE_COMMAND}`")
+
     report("Waiting until all pods of Pullback have the settings")
     await _wait_for_restart(installation, clock, timeout)
+
     lost_probe = ""
     if fleet.alertmanager is not None and fleet.probe_labels:
         report("Waiting until a test alert reaches the daemon")
@@ -40,6 +45,8 @@ async def verify(fleet: Fleet, clock: system.Clock, timeout: float, report: Call
             await probe.run(fleet.probe_labels, is_silenced=fleet.is_probe_silenced)
         except (MissingError, errors.ExternalError) as error:
             lost_probe = str(error)
+
+    # Each plan keeps this message unless an answer of the daemon replaces it before the timeout.
     for one in plans:
         one.no_alerts = lost_probe or one.no_alerts
         one.missing = (
@@ -65,7 +72,7 @@ async def _wait_for_restart(installation: Installation, clock: system.Clock, tim
 
 
 async def _wait_for_states(plans: Sequence[CanaryPlan], lost_probe: str, *, are_rules_new: bool) -> None:
-    """Asks again while Prometheus can still load the new rules."""
+    """Asks the daemon to check each canary, and asks again while Prometheus can still load the new rules."""
     now = asyncio.get_running_loop().time
     loaded_at = None
     while True:
@@ -81,7 +88,8 @@ async def _wait_for_states(plans: Sequence[CanaryPlan], lost_probe: str, *, are_
 
 
 async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
-    """False if a later check can find more."""
+    """Asks the daemon to check one canary, and stores the answer in the plan. Returns False if a later check can find
+    more."""
     request = {annotations.PROTECTION: protection.REQUEST}
     if plan.canary.has_controller:
         request[annotations.INSTALLATION] = str(plan.installation)
@@ -94,6 +102,7 @@ async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
         plan.signals = ()
         plan.missing = f"its state is unknown: {error}"
         return isinstance(error, errors.NotFound | errors.Rejected)
+
     # These facts follow from Services and workloads, which this read lacks.
     canary = dataclasses.replace(
         canary,
@@ -101,6 +110,7 @@ async def _check(plan: CanaryPlan, lost_probe: str, interval: float) -> bool:
         shared_image=plan.canary.shared_image,
         referenced_pods=plan.canary.referenced_pods,
     )
+
     found = protection.evaluate(canary, evidence.at)
     plan.signals = tuple(one for one in found.signals if one != "alerts" or not lost_probe)
     plan.coverage = found.coverage

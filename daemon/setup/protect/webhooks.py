@@ -37,7 +37,10 @@ def read(canary: Mapping[str, Any]) -> list[Webhook]:
 
 
 def is_own(webhook: Webhook, service: str) -> bool:
-    """``service`` is NAME.NAMESPACE of the daemon. Other services also have short paths such as ``/rollback``."""
+    """Whether the webhook calls the daemon, whose NAME.NAMESPACE is ``service``.
+
+    A short path such as ``/rollback`` is not enough, because other services have it too.
+    """
     url = split_url(read_webhook_url(webhook))
     return WEBHOOK_PATH in url.path or f"{url.hostname}.".startswith(f"{service}.")
 
@@ -58,12 +61,17 @@ def add(
     gates: bool,
     with_pre_rollout: bool,
 ) -> list[Webhook]:
-    """Also gives Pullback's existing webhooks the current credentials. Without ``gates``, it adds only holds."""
+    """Returns the present webhooks with those of Pullback added. Pullback's existing webhooks get the current
+    credentials.
+
+    Without ``gates``, it adds only the rollback webhook and those for holds.
+    """
     built: dict[str, dict[str, Any]] = {
         one["type"]: one for one in build_webhooks(url, namespace, password, with_counted=True)
     }
     for one in () if password else built.values():
         one["url"] = one["url"].replace(f"{namespace}:@", "")
+
     if gates:
         missing = built.keys() - ({WebhookType.ROLLOUT} if with_pre_rollout else COUNTED_WEBHOOKS)
         present = [one for one in present if not (is_own(one, service) and is_hold_only(one))]
@@ -71,6 +79,7 @@ def add(
         missing = {WebhookType.ROLLBACK, *HOLD_WEBHOOKS}
         for type_ in HOLD_WEBHOOKS:
             built[type_]["metadata"] = dict(HOLD_ONLY)
+
     webhooks = []
     for webhook in present:
         own = built.get(webhook_type(webhook)) if is_own(webhook, service) else None
@@ -85,7 +94,8 @@ def add(
 
 
 def plan(client: KubernetesClient, canary: Mapping[str, Any], wanted: Sequence[Webhook]) -> list[Change]:
-    """The same write stores the copy from which the daemon restores the webhooks after a deployment."""
+    """Plans to set the webhooks of a Canary. The same write stores the copy from which the daemon restores them after a
+    deployment."""
     present = read(canary)
     ref = CanaryRef(canary["metadata"]["namespace"], canary["metadata"]["name"])
     if list(wanted) == present:

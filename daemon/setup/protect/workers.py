@@ -12,13 +12,14 @@ from daemon.util import errors
 _ROUNDS = 4
 _READS = 4
 _SECONDS = 15.0
+"""The time limit for all reads of one pod."""
 _SECONDS_PER_LINE = 0.003
-"""For all reads. The selected lines stand for a page that can be 20 times as long."""
+"""The further time for each selected line of metrics. These lines stand for a page that can be 20 times as long."""
 _UNFINISHED = "a pod answers too slowly to show whether its workers share their counters; run this command again"
 
 
 class SeveralWorkersError(MissingError):
-    """Rules about these counters would roll back healthy releases."""
+    """The workers of a pod have separate counters. Rules about these counters would roll back healthy releases."""
 
     def __init__(self, counter: str) -> None:
         super().__init__(
@@ -28,9 +29,9 @@ class SeveralWorkersError(MissingError):
 
 
 async def has_falling_counter(endpoints: Sequence[Endpoint], counter: str) -> bool:
-    """``endpoints``: where one pod can have its metrics. False if none has the counter.
+    """Whether the counter falls between reads of one pod. False if no endpoint has the counter.
 
-    Raises MissingError if the reads do not finish.
+    ``endpoints`` are the places where the pod can have its metrics. Raises ``MissingError`` if the reads do not finish.
     """
     try:
         async with asyncio.timeout(_SECONDS) as limit:
@@ -46,7 +47,8 @@ async def has_falling_counter(endpoints: Sequence[Endpoint], counter: str) -> bo
 
 
 async def _falls(pod: Endpoint, counter: str) -> bool:
-    """One idle worker can accept every connection, so each round has simultaneous reads."""
+    """Whether a read shows a lower total than the round before. One idle worker can accept every connection, so each
+    round has simultaneous reads."""
     highest = 0.0
     for _ in range(_ROUNDS):
         answers = await asyncio.gather(*(pod.read_text([counter]) for _ in range(_READS)), return_exceptions=True)

@@ -24,11 +24,12 @@ _NODES = (
     {"ipBlock": {"cidr": "0.0.0.0/0", "except": ["169.254.0.0/16"]}},
     {"ipBlock": {"cidr": "::/0", "except": ["fe80::/10"]}},
 )
-"""Only an ipBlock selects a pod that has the address of its node."""
+"""The peers of a rule for a gateway in the host network. Only an ipBlock selects a pod that has the address of its
+node."""
 
 
 async def plan(installation: Installation, gateways: Sequence[Gateway]) -> list[Change]:
-    """Leaves out what exists."""
+    """Plans the roles and network policies for these gateways. Leaves out what exists."""
     planned = []
     for namespace in sorted({one.entry.namespace for one in gateways}):
         planned += await _plan_role(installation, namespace)
@@ -70,7 +71,7 @@ def _build_labels(installation: Installation, namespace: str) -> dict[str, str]:
 
 
 async def plan_removal(client: KubernetesClient, daemon_namespace: str, namespaces: set[str] | None) -> list[Change]:
-    """Of the permissions for the gateways of these ``namespaces``, or for all."""
+    """Plans to remove the permissions for the gateways of these ``namespaces``, or for all gateways if it is None."""
     planned = []
     for resource in (_BINDINGS, _ROLES):
         try:

@@ -12,7 +12,10 @@ def read(discovered: Mapping[str, Any]) -> list[GatewaySettings]:
 
 
 def add(discovered: Mapping[str, Any], added: Iterable[GatewaySettings]) -> dict[str, Any]:
-    """An entry replaces the one for the same pods. A gateway of some namespaces keeps serving these."""
+    """Returns the discovered settings with these gateways added.
+
+    An entry replaces the one for the same pods. A gateway of some namespaces keeps serving these.
+    """
     entries = {one.key: one for one in read(discovered)}
     for entry in added:
         served = {*entry.serves, *entries.get(entry.key, entry).serves} if entry.serves else set()

@@ -16,7 +16,7 @@ from daemon.util.parsing.lenient import at, mapping, sequence, string_map, text
 _TRAEFIK_FILES = ("traefik.toml", "traefik.yaml", "traefik.yml")
 _FLAG = re.compile(r"(?<!\S)--([\w.-]+)(?:(?:=|\s+(?!-))(\S+))?")
 _NGINX_WITHOUT_METRICS = (1, 12)
-"""From this version on, they are off by default."""
+"""The version of ingress-nginx from which metrics are off by default."""
 
 
 class Program(enum.StrEnum):
@@ -27,12 +27,13 @@ class Program(enum.StrEnum):
 
 
 class MetricsOffError(errors.PullbackError):
-    """The message says how to switch them on."""
+    """A proxy serves no usable metrics. The message says how to switch them on."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ProxyPod:
-    """``options`` are those of the program, with names as its flags have them, in lower case."""
+    """A pod that runs a known proxy. ``options`` are those of the program, with names as its flags have them, in lower
+    case."""
 
     program: Program
     document: Json
@@ -51,19 +52,19 @@ class ProxyPod:
         return bool(selector) and selector.items() <= self.labels.items()
 
     def is_on(self, option: str) -> bool:
-        """In Traefik, each option of a section switches the section on."""
+        """Whether an option is switched on. In Traefik, each option of a section switches the section on."""
         if option in self.options:
             return self.options[option].lower() != "false"
         return any(name.startswith(f"{option}.") for name in self.options)
 
     def watches(self, option: str, namespace: str) -> bool:
-        """``option`` limits the program to some namespaces."""
+        """Whether the program watches this namespace. ``option`` is the one that limits it to some namespaces."""
         listed = self.options.get(option, "").replace("$(POD_NAMESPACE)", self.namespace)
         return not listed or namespace in listed.split(",")
 
 
 def recognise(pod: Json) -> ProxyPod | None:
-    """None for a pod that is no gateway, also if it has a sidecar."""
+    """Recognizes the proxy that a pod runs. Returns None for a pod that is no gateway, also if it has a sidecar."""
     for container in map(mapping, sequence(at(pod, "spec", "containers"))):
         line = " ".join(map(str, (*sequence(container.get("command")), *sequence(container.get("args")))))
         flags = {name.lower(): value.strip("\"'") or "true" for name, value in _FLAG.findall(line)}
@@ -91,7 +92,10 @@ def _read_traefik_variables(container: Json) -> dict[str, str]:
 
 
 def with_traefik_file(pod: ProxyPod, files: Mapping[str, str]) -> ProxyPod:
-    """``files`` are those of the pod's ConfigMaps. Traefik ignores its flags if it has a configuration file."""
+    """Returns the pod with the options of its configuration file, if it has one. Traefik then ignores its flags.
+
+    ``files`` are those of the pod's ConfigMaps.
+    """
     names = (posixpath.basename(pod.options.get("configfile", "")), *_TRAEFIK_FILES)
     name = next((one for one in names if one in files), None)
     if name is None:
@@ -113,7 +117,7 @@ def _flatten(section: Json, prefix: str) -> Iterator[tuple[str, str]]:
 
 
 def find_metrics(pod: ProxyPod) -> tuple[int, str]:
-    """Port and path. Raises MetricsOffError."""
+    """The port and path at which the proxy serves its metrics. Raises ``MetricsOffError``."""
     match pod.program:
         case Program.TRAEFIK:
             return _find_traefik_port(pod), "/metrics"
@@ -158,6 +162,6 @@ def _find_declared_port(pod: ProxyPod) -> int:
 
 
 def _read_port(value: object) -> int:
-    """0 if it is no port."""
+    """Reads a port number. Returns 0 if the value is no port."""
     number = int(str(value)) if re.fullmatch("[0-9]{1,5}", str(value)) else 0
     return number if number < 2**16 else 0

@@ -21,7 +21,10 @@ _ENVOY_OWNER = "gateway.envoyproxy.io/owning-gateway"
 
 
 class Parent(NamedTuple):
-    """``namespace`` is that of the Gateway object which the route names, if there is one."""
+    """Describes the proxies that serve a route: their program, and a test for their pods.
+
+    ``namespace`` is that of the Gateway object which the route names, if there is one.
+    """
 
     program: Program
     selects: Callable[[ProxyPod], bool]
@@ -29,13 +32,19 @@ class Parent(NamedTuple):
 
 
 def find_routes(store: Store, canary: Canary) -> list[Route]:
-    """Includes those that reach only stable: between releases, Flagger's TraefikService does not name the canary."""
+    """Finds the routes to either version of a canary.
+
+    Those that reach only stable count too: between releases, Flagger's TraefikService does not name the canary.
+    """
     backends = canary.backends
     return [one for one in store.routes_to(backends.of_both_versions) if has_consent(one, backends, store.grants)]
 
 
 async def find_parents(client: KubernetesClient, route: Route) -> list[Parent]:
-    """Empty for a route within a mesh, and for a proxy whose metrics Pullback does not know. Raises ExternalError."""
+    """Describes the proxies that serve a route. Raises ``ExternalError``.
+
+    The result is empty for a route within a mesh, and for a proxy whose metrics Pullback does not know.
+    """
     match route.ref.kind:
         case "TraefikService" | "IngressRoute":
             return [_select_traefik("kubernetescrd", route)]
@@ -61,7 +70,8 @@ def _select_labels(program: Program, namespace: str, *selectors: Mapping[str, st
 
 
 async def _follow_ingress(client: KubernetesClient, route: Route) -> list[Parent]:
-    """During a migration, both ingress-nginx and Traefik serve the class."""
+    """Describes the proxies that serve the class of an Ingress. During a migration, both ingress-nginx and Traefik
+    do."""
     name = text(route.spec.get("ingressClassName")) or route.annotations.get("kubernetes.io/ingress.class", "")
     controller = at(await _find_class(client, _INGRESS_CLASSES, name), "spec", "controller")
     successor = _select_nginx_successor(route, name, text(controller))
@@ -79,7 +89,8 @@ async def _follow_ingress(client: KubernetesClient, route: Route) -> list[Parent
 
 
 def _select_nginx_successor(route: Route, class_name: str, controller: str) -> Parent:
-    """A Traefik that serves the Ingresses of ingress-nginx. ``controller`` is empty if the class is unknown."""
+    """Describes a Traefik that serves the Ingresses of ingress-nginx. ``controller`` is empty if the class is
+    unknown."""
     provider = f"providers.{traefik_ingresses.PROVIDER}"
 
     def has_class(pod: ProxyPod) -> bool:
@@ -152,7 +163,8 @@ async def _follow_parent_refs(client: KubernetesClient, route: Route) -> AsyncIt
 
 
 async def _follow_istio_gateway(client: KubernetesClient, namespace: str, name: str, gateway: Json | None) -> Parent:
-    """Istio creates the pods beside the Gateway, unless its address names the Service of existing ones."""
+    """Describes the pods that serve a Gateway of Istio. Istio creates them beside the Gateway, unless its address names
+    the Service of existing ones."""
     selectors = [{f"{group}/gateway-name": name} for group in ("gateway.networking.k8s.io", "istio.io")]
     for address in sequence(at(gateway, "spec", "addresses")):
         if at(address, "type") == "Hostname":

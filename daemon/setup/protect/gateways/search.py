@@ -29,13 +29,13 @@ from daemon.util.parsing.lenient import at, sequence, string_map, text
 _REVIEWS = Resource("authorization.k8s.io", "v1", "subjectaccessreviews", "SubjectAccessReview")
 _MAX_ACCOUNTS = 20
 _CHANGING_LABELS = ("hash", "generation", "version", "revision", "/rev", "chart", "pod-name", "pod-index")
-"""The ends of labels that differ between the pods of a workload, or after an upgrade."""
+"""The ends of the names of labels that differ between the pods of a workload, or after an upgrade."""
 NO_KNOWN_GATEWAY = f"its routes name no gateway of a known kind ({', '.join(Program)})"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Gateway:
-    """``entry`` is for ``detection.gateways``, and ``pod`` is one of its pods."""
+    """A gateway that serves a canary. ``entry`` is for ``detection.gateways``, and ``pod`` is one of its pods."""
 
     entry: GatewaySettings
     pod: ProxyPod
@@ -46,7 +46,7 @@ class Gateway:
 
 
 class GatewaySearch:
-    """For one canary of ``namespace``. ``problems`` says why a gateway is not in the result."""
+    """Searches the gateways of one canary of ``namespace``. ``problems`` says why a gateway is not in the result."""
 
     def __init__(self, client: KubernetesClient, settings: Settings, namespace: str) -> None:
         self._client = client
@@ -58,18 +58,20 @@ class GatewaySearch:
         self.problems: list[str] = []
 
     def for_namespace(self, namespace: str) -> GatewaySearch:
-        """A search for another canary. They share the list of all pods, and the reviews."""
+        """Returns a search for another canary. Both searches share the list of all pods, and the access reviews."""
         other = copy.copy(self)
         other._namespace = namespace  # noqa: SLF001
         other.problems = []
         return other
 
     async def find(self, routes: Sequence[Route], by_hand: Sequence[GatewaySettings]) -> list[Gateway]:
-        """An entry of ``by_hand`` that selects a pod is used as it is. Raises ExternalError."""
+        """Finds the gateways that serve these routes. An entry of ``by_hand`` that selects a pod is used as it is.
+        Raises ``ExternalError``."""
         parents = [parent for route in routes for parent in await find_parents(self._client, route)]
         if not parents:
             self.problems.append(NO_KNOWN_GATEWAY)
             return []
+
         found: dict[str, Gateway] = {}
         for pod in await self._find_proxies(frozenset(parent.program for parent in parents)):
             parent = next((one for one in parents if one.program is pod.program and one.selects(pod)), None)
@@ -79,6 +81,7 @@ class GatewaySearch:
             entry = next((one for one in known if self._covers(one, pod)), None) or await self._describe(pod, parent)
             if entry is not None:
                 found.setdefault(entry.key, Gateway(entry, pod))
+
         if not found and not self.problems:
             expected = " or ".join(dict.fromkeys(parent.program for parent in parents))
             self.problems.append(f"no running pod of {expected} serves its routes")
@@ -90,7 +93,10 @@ class GatewaySearch:
         return is_served and entry.namespace == pod.namespace and pod.has_labels(entry.labels)
 
     async def _find_proxies(self, wanted: frozenset[Program]) -> list[ProxyPod]:
-        """A list of all pods can take long until it fails, so the failure stands for all canaries too."""
+        """Finds the running pods of these programs, once for all canaries.
+
+        A list of all pods can take long until it fails, so a failure stands for all canaries too.
+        """
         if wanted not in self._proxies:
             try:
                 self._proxies[wanted] = await self._list_proxies(wanted)
@@ -140,7 +146,7 @@ class GatewaySearch:
         return GatewaySettings(namespace=pod.namespace, labels=labels, port=port, path=path, serves=serves)
 
     async def _find_served(self, pod: ProxyPod, parent: Parent) -> tuple[str, ...] | None:
-        """Empty for all namespaces, and None for none."""
+        """The namespaces whose canaries this gateway may judge. Empty means all namespaces, and None means none."""
         is_named = pod.namespace in self._settings.label_names.infrastructure_namespaces
         if is_named or await self._may_read_secrets(pod.namespace, ""):
             return ()
@@ -166,7 +172,8 @@ class GatewaySearch:
             return False
 
     async def _find_selector(self, pod: ProxyPod) -> dict[str, str]:
-        """That of its workload, which cannot change."""
+        """Finds the labels that select the pods of a gateway. It prefers the selector of their workload, which cannot
+        change."""
         labels = pod.labels
         for owner in sequence(at(pod.document, "metadata", "ownerReferences")):
             if owner["apiVersion"] == "apps/v1":
