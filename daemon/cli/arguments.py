@@ -29,7 +29,7 @@ def add_config(parser: argparse._ActionsContainer, otherwise: str = "the built-i
 
 
 def add_connection(parser: argparse._ActionsContainer) -> None:
-    """For commands that load their settings with ``cluster.load_daemon_settings``."""
+    """Adds the arguments that select settings and cluster, for commands that call ``cluster.load_daemon_settings``."""
     add_config(parser, "the ConfigMap of --installation")
     add_installation(parser)
     add_kubeconfig(parser)
@@ -77,7 +77,7 @@ def add_all_namespaces(parser: argparse.ArgumentParser) -> None:
 
 
 def load_settings(options: argparse.Namespace) -> Settings:
-    """The configuration file, with the cluster that the arguments select. Raises ConfigurationError."""
+    """Loads the configuration file, with the cluster that the arguments select. Raises ``ConfigurationError``."""
     return select_cluster(settings.load(options.config), options)
 
 
@@ -95,7 +95,8 @@ def read_canary_ref(options: argparse.Namespace, settings: Settings) -> CanaryRe
 
 
 def read_namespace(options: argparse.Namespace, settings: Settings) -> str:
-    """``--namespace``, else the namespace that kubectl would use. Raises ConfigurationError."""
+    """The namespace of a command: ``--namespace``, else the one that kubectl would use. Raises
+    ``ConfigurationError``."""
     if options.namespace:
         return str(options.namespace)
     return read_context_namespace(settings.kubernetes.kubeconfig, settings.kubernetes.context)
@@ -110,7 +111,7 @@ def read_context_namespace(kubeconfig: pathlib.Path | None, context: str | None)
 
 
 def parse_duration(text: str) -> float:
-    """Seconds, 0 or more."""
+    """Parses a duration of 0 or more, and returns its seconds."""
     try:
         seconds = formats.parse_duration(text)
         datetime.timedelta(seconds=seconds)  # raises OverflowError if the duration is too long
@@ -120,7 +121,7 @@ def parse_duration(text: str) -> float:
 
 
 def parse_positive_duration(text: str) -> float:
-    """Seconds, more than 0."""
+    """Parses a duration above 0, and returns its seconds."""
     seconds = parse_duration(text)
     if seconds <= 0:
         raise argparse.ArgumentTypeError(f"expected a duration above 0, got {text!r}")
@@ -148,14 +149,14 @@ def parse_percent(text: str) -> float:
 
 
 def parse_text(text: str) -> str:
-    """A text that is not blank."""
+    """Accepts any text that is not blank."""
     if not text.strip():
         raise argparse.ArgumentTypeError("expected a text, got an empty one")
     return text
 
 
 def parse_url(text: str) -> str:
-    """The URL of a Service, without a trailing slash."""
+    """Parses the URL of a Service, and returns it without a trailing slash."""
     parts = urllib.parse.urlsplit(text)
     if parts.scheme not in {"http", "https"} or not parts.hostname or parts.username or parts.query or parts.fragment:
         raise argparse.ArgumentTypeError(f"expected http://HOST or https://HOST, without credentials, got {text!r}")

@@ -24,14 +24,15 @@ CHART_KEYS = frozenset({
     "secrets", "service", "serviceAccount", "serviceMonitor", "startupSeconds", "tls", "tolerations",
     "topologySpreadConstraints", "upgradeDefinitions",
 })  # fmt: skip
-"""Those of values.schema.json, which the package does not contain. A test compares them."""
+"""The top-level keys of the chart's values.schema.json, which the package does not contain. A test compares them."""
 _SECRETS_PATH = "/etc/pullback/secrets"
 _IN_IMAGE = {"signature": {"cosign": sys.executable}}
-"""By kind of check: a placeholder for each program that only the image must have."""
+"""A placeholder for each program that only the image must have, by kind of check."""
 
 
 def read(text: bytes, source: str) -> dict[str, Any] | None:
-    """The values as Helm reads them. None if the text has no key of the chart. Raises ConfigurationError."""
+    """Reads values of the chart as Helm does. Returns None if the text has no key of the chart. Raises
+    ``ConfigurationError``."""
     values: dict[str, Any] = {}
     try:
         for document in yaml.load_all(text, LastKeyLoader):
@@ -42,7 +43,8 @@ def read(text: bytes, source: str) -> dict[str, Any] | None:
 
 
 def find_repeated_key(text: bytes, source: str) -> str:
-    """Helm accepts it, and silently drops the first value. Empty if there is none."""
+    """Describes a key that the text has twice. Empty if there is none. Helm accepts such a key, and silently drops the
+    first value."""
     try:
         list(yaml.load_all(text, KubernetesLoader))
     except strict_yaml.DuplicateKeyError as error:
@@ -51,7 +53,7 @@ def find_repeated_key(text: bytes, source: str) -> str:
 
 
 def _merge(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, Any]:
-    """Helm merges the documents of a file, and null removes a value."""
+    """Merges two documents of a file as Helm does, so that null removes a value."""
     merged = dict(earlier)
     for key, value in later.items():
         merged[key] = _merge(mapping(merged.get(key)), value) if isinstance(value, dict) else value
@@ -59,11 +61,15 @@ def _merge(earlier: Mapping[str, Any], later: Mapping[str, Any]) -> dict[str, An
 
 
 def check(values: dict[str, Any], source: str) -> settings.Settings:
-    """The files of ``secretFiles`` exist only in the pod, so placeholders stand for them. Raises ConfigurationError."""
+    """Validates values of the chart, and returns the settings in them. Raises ``ConfigurationError``.
+
+    The files of ``secretFiles`` exist only in the pod, so placeholders stand for them.
+    """
     if misplaced := sorted(values.keys() & settings.Settings.model_fields.keys()):
         raise errors.ConfigurationError(f"{source}: {misplaced[0]}: in values of the chart, settings are below config")
     if unknown := sorted(map(str, values.keys() - CHART_KEYS)):
         raise errors.ConfigurationError(f"{source}: {unknown[0]}: the chart has no such value")
+
     with tempfile.TemporaryDirectory() as folder:
         text = yaml.safe_dump(values.get("config"))
         placeholder = pathlib.Path(folder, "secret")

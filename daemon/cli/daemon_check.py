@@ -9,7 +9,7 @@ from daemon.settings import Settings
 
 
 def read_doubt(settings: Settings) -> trust.Doubt | None:
-    """None if a daemon runs."""
+    """Reads the reason to doubt that a daemon runs. None if one runs."""
 
     async def read() -> trust.Doubt | None:
         async with cluster.connect(settings) as client:

@@ -38,7 +38,7 @@ from daemon.util import errors
 
 NAMES = ("pause", "resume", "promote", "approve", "rollback", "release", "revert")
 _BY_DAEMON = frozenset({"rollback", "release"})
-"""These commands write a request, and wait until the daemon has carried it out."""
+"""The commands that write a request, and wait until the daemon has carried it out."""
 
 
 class ActionRequest(pydantic.BaseModel):
@@ -63,8 +63,9 @@ class ActionRequest(pydantic.BaseModel):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Preview:
-    """``effect`` is a sentence, ``changes`` what is written, by object, and ``command`` does the same in a terminal.
+    """What an action would do.
 
+    ``effect`` is a sentence, and ``changes`` is what is written, by object. ``command`` does the same in a terminal.
     ``weights`` are the changes of the canary's weight on its routes.
     """
 
@@ -75,8 +76,10 @@ class Preview:
 
 
 class DashboardActions:
-    """``user`` is the name by which the API server knows the user. ``connection`` are arguments that select the
-    cluster."""
+    """Runs and previews the actions of the dashboard in the name of one user.
+
+    ``user`` is the name by which the API server knows the user. ``connection`` are arguments that select the cluster.
+    """
 
     def __init__(
         self,
@@ -96,7 +99,8 @@ class DashboardActions:
         self._user = user
 
     async def run(self, action: str, asked: ActionRequest) -> tuple[bool, str]:
-        """Whether it succeeded, and what the command reports. Raises PullbackError for what is refused."""
+        """Runs the command of an action. Returns whether it succeeded, and what it reports. Raises ``PullbackError``
+        for what is refused."""
         words = [*_build_command(action, asked), *self._connection]
         if action == "rollback" and (status := self._queries.canary_status(asked.ref)):
             self._require_unpromoted(status, asked)
@@ -121,7 +125,8 @@ class DashboardActions:
         return canary.release if action == "revert" and canary is not None else asked.revision
 
     def _require_unpromoted(self, status: CanaryStatus, asked: ActionRequest) -> None:
-        """The command would only store a rollback that moves no request."""
+        """Refuses a rollback during or after the promotion. The command would only store a rollback that moves no
+        request."""
         is_promoting = preconditions.check_no_promotion(self._view.snapshots.observe(asked.ref)) is not None
         if is_promoting or status.canary.phase is CanaryPhase.SUCCEEDED:
             confirmations.require_seen(status, asked.revision, Intent("rollback", asked.reason))
@@ -131,7 +136,7 @@ class DashboardActions:
         return trust.is_stopped(self._queries.read_doubt())
 
     async def preview(self, action: str, asked: ActionRequest) -> Preview:
-        """Raises PullbackError if the action would be refused."""
+        """Describes what an action would do. Raises ``PullbackError`` if the action would be refused."""
         status = self._queries.canary_status(asked.ref)
         if status is None:
             raise cluster.no_canary(asked.ref)
@@ -285,7 +290,7 @@ def _annotations(written: Mapping[str, str | None]) -> dict[str, Any]:
 
 
 def _command(action: str, asked: ActionRequest) -> str:
-    """As a person types it."""
+    """The command of an action, as a person types it."""
     return shlex.join(["pullback", *(one for one in _build_command(action, asked) if one != "--yes")])
 
 

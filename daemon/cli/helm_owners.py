@@ -14,12 +14,17 @@ _RELEASE = "meta.helm.sh/release-name"
 
 
 async def describe_borrowed(client: KubernetesClient, canary: Canary) -> str:
-    """Empty if both versions belong to one release. The command reads no Secret, so it names each as a possibility."""
+    """Describes the configuration that stable would get from the canary's Helm release. Empty if both versions belong
+    to one release.
+
+    The command reads no Secret, so it names each as a possibility.
+    """
     namespace = canary.workload_namespace
     own, stable = [await client.get(DEPLOYMENTS, namespace, name) for name in (canary.workload, canary.stable_workload)]
     release = _read_release(own)
     if release in {"", _read_release(stable)}:
         return ""
+
     sources, known = (find_sources(mapping(at(one, "spec", "template", "spec"))) for one in (own, stable))
     borrowed = [f"ConfigMap {name}" for name in sources.config_maps if await _is_of(client, namespace, name, release)]
     borrowed += [f"possibly Secret {name}" for name in sources.secrets if name not in known.secrets]

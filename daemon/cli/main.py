@@ -25,6 +25,7 @@ def main(words: Sequence[str] | None = None) -> int:
     words = sys.argv[1:] if words is None else words
     if words[:1] == [COMPLETE]:
         return completion.print_names(words[1:])
+
     terminal.tolerate_encoding()
     root = parser.build_parser()
     options = root.parse_args(normalize(words))
@@ -32,6 +33,7 @@ def main(words: Sequence[str] | None = None) -> int:
     if not hasattr(options, "run"):
         root.print_help(sys.stderr)
         return USAGE_ERROR
+
     try:
         code: int = options.run(options)
     except errors.ConfigurationError as error:

@@ -19,7 +19,10 @@ from daemon.util import errors
 
 
 async def remember(installation: Installation, canaries: Iterable[Canary]) -> None:
-    """After ``protect`` has changed them. It also restarts the daemon, which can thus miss a short protection."""
+    """Notes the protection of these canaries, after ``protect`` has changed them.
+
+    ``protect`` also restarts the daemon, which can thus miss a short protection.
+    """
     client = installation.client
     known = {canary.ref: canary for canary in canaries}
     reader = KubernetesCanaryClient(client, known.get)
@@ -38,7 +41,7 @@ async def remember(installation: Installation, canaries: Iterable[Canary]) -> No
 
 
 async def forget(client: KubernetesClient, refs: Iterable[CanaryRef]) -> None:
-    """Before ``unprotect`` changes them."""
+    """Removes the notes about the protection of these canaries, before ``unprotect`` changes them."""
     await _write(client, dict.fromkeys(refs))
 
 

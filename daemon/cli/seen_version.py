@@ -19,7 +19,8 @@ from daemon.util import errors
 async def require(
     settings: Settings, client: KubernetesClient, canary: Canary, seen: str | None, intent: Intent = OTHER_ACTION
 ) -> None:
-    """For a command that has read only ``canary``. Raises PullbackError if ``seen`` is not the deployed version."""
+    """Raises ``PullbackError`` if ``seen`` is not the deployed version. It is for a command that has read only
+    ``canary``."""
     if seen is None or (canary.is_named(seen) and not canary.has_controller):
         return  # without a controller, the revision is the hash of the pod template
     try:
@@ -37,13 +38,13 @@ async def require(
 async def require_in(
     status: CanaryStatus, client: KubernetesClient, seen: str | None, intent: Intent = OTHER_ACTION
 ) -> None:
-    """Raises PullbackError if ``seen`` is not the deployed version."""
+    """Raises ``PullbackError`` if ``seen`` is not the deployed version according to this status."""
     if seen is not None:
         confirmations.require_seen(await add_live_config(status, client), seen, intent)
 
 
 async def add_live_config(status: CanaryStatus, client: KubernetesClient) -> CanaryStatus:
-    """``confirmations.add_live_config`` with the permissions of the user."""
+    """Calls ``confirmations.add_live_config`` with the permissions of the user."""
     return await confirmations.add_live_config(status, KubernetesRevertClient(client, lambda _: USER))
 
 

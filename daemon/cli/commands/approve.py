@@ -33,19 +33,23 @@ GATE = "confirm-promotion"
 
 
 def run_approve(options: argparse.Namespace) -> int:
-    """Exit code 1 if the approval is refused or not confirmed, 2 if it cannot ask for confirmation."""
+    """Runs ``pullback approve``. Exits with 1 if the approval is refused or not confirmed, and with 2 if it cannot ask
+    for confirmation."""
     if not options.yes and not terminal.can_confirm("approve"):
         return 2
+
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     request = ApprovalRequest(options.reason, options.revision, options.expires)
     analysis = asyncio.run(_read_analysis(settings, ref, request, options.by))
+
     is_table = options.output == "table"
     if is_table or not options.yes:
         terminal.print_text(format_analysis(analysis), sys.stdout if is_table else sys.stderr)
     if not options.yes and not terminal.confirm(f"approve {text.to_single_line(analysis['revision'])}?"):
         terminal.print_error("not approved")
         return 1
+
     # The person has read about this revision. Another one may be under analysis by now.
     request = dataclasses.replace(request, revision=analysis["release"])
     result = asyncio.run(_write_approval(settings, ref, request, options.by))
@@ -57,7 +61,8 @@ def run_approve(options: argparse.Namespace) -> int:
 async def _read_analysis(
     settings: Settings, ref: CanaryRef, request: ApprovalRequest, expected_user: str | None
 ) -> dict[str, Any]:
-    """Raises PullbackError if the approval would be refused."""
+    """Reads what the person should know before the approval. Raises ``PullbackError`` if the approval would be
+    refused."""
     async with cluster.connect(settings) as client:
         user = await _read_user(client, expected_user)
         reading = await cluster.read_canary_status(settings, client, ref)
@@ -176,6 +181,7 @@ def describe_stages(
             "left": round(max(0.0, entered[-1]["soak"] - lasted), 1),
             "over": following is not None or record.is_ended,
         }
+
     entered_weights = {one["stage"] for one in entered}
     return entered + [
         {
@@ -214,7 +220,7 @@ def format_analysis(analysis: dict[str, Any]) -> str:
 
 
 def _format_rows(name: str, values: list[str]) -> list[tuple[str, str]]:
-    """Only the first row has the name."""
+    """Builds a row for each value. Only the first row has the name."""
     return list(zip(itertools.chain([name], itertools.repeat("")), values or ["none recorded"], strict=False))
 
 

@@ -68,7 +68,8 @@ def run_pause(options: argparse.Namespace) -> int:
 async def _pause(
     settings: Settings, ref: CanaryRef, reason: str, revision: str | None
 ) -> tuple[dict[str, Any], Controller, FieldOwner | None]:
-    """The third value is the GitOps object that states ``spec.paused`` of a Rollout."""
+    """Pauses the canary. Returns the result document, the controller, and the GitOps object that states ``spec.paused``
+    of a Rollout."""
     async with cluster.connect(settings) as client:
         user = annotations.limit_text(await cluster.read_user_or_login(client))
         owner: FieldOwner | None = None
@@ -84,6 +85,7 @@ async def _pause(
 
         change, canary = await cluster.change_annotations(client, plan)
         await apply_to_rollout(client, canary)
+
     document = {
         "namespace": ref.namespace,
         "name": ref.name,
@@ -144,6 +146,7 @@ async def _resume(
         change, canary = await cluster.change_annotations(client, plan)
         canary, has_passed = await user_actions.retry_conflicts(let_through, "Freeze")
         await apply_to_rollout(client, canary)
+
     passage = f"{describe_passage(canary)}; later ones are {canary.freeze}"
     return {
         "namespace": ref.namespace,
@@ -161,7 +164,10 @@ async def _resume(
 async def _let_through(
     settings: Settings, client: KubernetesClient, canary: Canary, person: Passage, revision: str | None
 ) -> tuple[Canary, bool]:
-    """Returns the canary with its freeze, and whether it has got a passage. The freeze itself stays."""
+    """Gives the canary a passage through the freeze of its namespace, if it needs one. The freeze itself stays.
+
+    Returns the canary with its freeze, and whether it has got a passage.
+    """
     writer = KubernetesFreezeClient(client)
     try:
         await writer.read(canary.ref.namespace)
@@ -170,6 +176,7 @@ async def _let_through(
     except errors.Rejected as error:
         terminal.print_warning(f"a freeze would still hold {canary.ref}, because you may not read it: {error}")
         return canary, False
+
     # Only the workload shows a version that the controller has not noticed.
     scope = await cluster.limit_to_permitted(settings, client, canary.ref.namespace)
     reading = await cluster.read_canary_status(scope, client, canary.ref)
@@ -180,6 +187,7 @@ async def _let_through(
     state = canary.freeze
     if freeze is None or state is None or not (state.holds or state.is_stable_replaced):
         return canary, False
+
     by = annotations.limit_text(person.by)
     reason = annotations.limit_text(person.reason)
     await store.put_answer(writer.add_passage(freeze, canary.ref.name, freezes.let_through(canary, state, by, reason)))
@@ -187,7 +195,8 @@ async def _let_through(
 
 
 async def apply_to_rollout(client: KubernetesClient, canary: Canary) -> None:
-    """A Rollout asks no gate, so its pause must begin and end without the daemon too."""
+    """Writes the beginning or end of a pause to a Rollout. A Rollout asks no gate, so its pause must begin and end
+    without the daemon too."""
     canaries = KubernetesCanaryClient(client, {canary.ref: canary}.get)
 
     async def attempt() -> None:
@@ -212,7 +221,10 @@ async def apply_to_rollout(client: KubernetesClient, canary: Canary) -> None:
 
 
 def _with_reason(changes: dict[str, str | None], user: str, reason: str) -> dict[str, str | None]:
-    """A hold and a request for a weight have the name of their person. The end of a pause leaves none."""
+    """Adds the reason to the changes, and the user if they end a pause.
+
+    A hold and a request for a weight have the name of their person. The end of a pause leaves none.
+    """
     name = {annotations.ACTION_BY: annotations.limit_text(user)} if annotations.PAUSED in changes else {}
     return changes and changes | name | {annotations.ACTION_REASON: annotations.limit_text(reason) or None}
 
@@ -238,7 +250,7 @@ def run_promote(options: argparse.Namespace) -> int:
 
 
 async def _promote_fully(settings: Settings, ref: CanaryRef, revision: str | None, reason: str) -> str:
-    """Returns the result for the person."""
+    """Promotes the version without its remaining steps, and returns the result as a line for the person."""
     follow = f"to follow: {messages.pullback_command('status', ref)}"
     async with cluster.connect(settings) as client:
         await _wake_frozen_controller(settings, client, ref=ref, revision=revision, reason=reason)
@@ -247,9 +259,11 @@ async def _promote_fully(settings: Settings, ref: CanaryRef, revision: str | Non
         canary = reading.status.canary
         if progress is Progress.PROMOTED:
             return f"revision {canary.revision} is already promoted"
+
         if canary.has_controller:
             await promotion.instruct_controller()
             return f"{canary.controller} promotes revision {canary.revision} without its remaining steps; {follow}"
+
         if canary.is_frozen:
             await _resume(settings, ref, end_alert_pauses=False, reason=reason, revision=canary.release)
         try:
@@ -268,7 +282,10 @@ async def _promote_fully(settings: Settings, ref: CanaryRef, revision: str | Non
 async def _wake_frozen_controller(
     settings: Settings, client: KubernetesClient, ref: CanaryRef, revision: str | None, reason: str
 ) -> None:
-    """A full promotion waits until Flagger has noticed the version, and a freeze suspends Flagger."""
+    """Lets the deployed version through a freeze that keeps Flagger from noticing it.
+
+    A full promotion waits until Flagger has noticed the version, and a freeze suspends Flagger.
+    """
     status = (await cluster.read_canary_status(settings, client, ref)).status
     canary = status.canary
     freeze = status.canary.freeze
@@ -309,7 +326,7 @@ async def _promote(
 
 
 def plan_advance(status: CanaryStatus, weight: float, revision: str, user: str) -> dict[str, str | None]:
-    """The annotations to write. Raises PullbackError if the weight would not rise."""
+    """Returns the annotations that request a higher weight. Raises ``PullbackError`` if the weight would not rise."""
     canary = status.canary
     current = status.weight
     next_weight = _next_weight(status)
@@ -327,6 +344,7 @@ def plan_advance(status: CanaryStatus, weight: float, revision: str, user: str) 
         )
     if canary.is_frozen and not canary.has_controller:
         raise user_actions.refuse_in_freeze(canary)  # the step of a pipeline must not end a freeze, as it ends a pause
+
     advance = canary.advance_request
     is_requested = advance is not None and (advance.weight, advance.by, advance.revision) == (weight, user, revision)
     ends_pause = not canary.has_controller and canary.paused
@@ -383,7 +401,8 @@ def _format_advance(document: dict[str, Any]) -> str:
 
 
 def _format_weight_request(document: dict[str, Any]) -> str:
-    """Without a controller, Pullback sets the requested weight itself."""
+    """Formats the result of ``promote`` for a canary without a controller, whose requested weight Pullback sets
+    itself."""
     advance = document["advance"]
     unchanged = "" if document["changed"] else " (unchanged)"
     resumed = "; the pause ends" if document["resumed"] else ""

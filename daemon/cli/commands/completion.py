@@ -33,7 +33,7 @@ _pullback_canaries() {
 }""",
     },
 }
-"""Completes names of canaries."""
+"""The shell functions that complete names of canaries, in the form that shtab expects."""
 _CANARY_ARGUMENTS = frozenset({"name", "canary"})
 
 
@@ -66,7 +66,7 @@ _MAX_SECONDS = 1.0
 _ALL_NAMESPACES = frozenset({"status", "history"})
 """Commands that show all namespaces by default."""
 _NAME = re.compile(r"[a-z0-9]([-a-z0-9.]*[a-z0-9])?")
-"""Names of Kubernetes objects. Shells would expand other texts."""
+"""Matches the names of Kubernetes objects. Shells would expand other texts."""
 
 
 def print_names(words: Sequence[str], seconds: float = _MAX_SECONDS) -> int:
@@ -103,7 +103,8 @@ async def _read_names(words: Sequence[str], seconds: float) -> set[str]:
 
 
 def _parse(words: Sequence[str]) -> argparse.Namespace:
-    """Raises ArgumentError. Bash passes ``--context=NAME`` as three words."""
+    """Reads the options that select cluster and namespace. Bash passes ``--context=NAME`` as three words. Raises
+    ``ArgumentError``."""
     parser = argparse.ArgumentParser(add_help=False, exit_on_error=False, allow_abbrev=False)
     parser.add_argument("-n", "--namespace")
     parser.add_argument("--kubeconfig", type=lambda path: pathlib.Path(path).expanduser())
@@ -112,7 +113,7 @@ def _parse(words: Sequence[str]) -> argparse.Namespace:
 
 
 async def _list(client: KubernetesClient, resource: Resource, namespace: str | None) -> list[dict[str, Any]]:
-    """Empty if the resource is not installed or not permitted."""
+    """Lists the objects of a resource. Empty if the resource is not installed or not permitted."""
     try:
         return (await client.list(resource, namespace))[0]
     except errors.NotFound, errors.Rejected:
@@ -124,6 +125,7 @@ def _is_active(rollback: dict[str, Any]) -> bool:
 
 
 def _names_in_spec(records: Sequence[dict[str, Any]]) -> set[str]:
-    """The canaries of Rollback and CanaryRevision objects. Only their CRD checks the names."""
+    """The names of the canaries in Rollback and CanaryRevision objects. Invalid names are left out, because only the
+    CRD checks them."""
     names = {text(at(record, "spec", "canaryRef", "name")) for record in records}
     return {one for one in names if _NAME.fullmatch(one)}

@@ -31,7 +31,7 @@ def run_serve(options: argparse.Namespace) -> int:
 
 
 def run_check_config(options: argparse.Namespace) -> int:
-    """Raises ConfigurationError if ``serve`` would not start with this file."""
+    """Runs ``pullback check-config``. Raises ``ConfigurationError`` if ``serve`` would not start with this file."""
     path = options.file or options.config
     text = settings.read_file(path) if path else b""
     if (values := chart_values.read(text, str(path))) is not None:
@@ -82,7 +82,10 @@ def run_hooks(options: argparse.Namespace) -> int:
 
 
 def _read_password_from_files(settings: Settings, namespace: str, secret_file: pathlib.Path | None) -> str | None:
-    """None if the configuration names files that exist only in the pod of the daemon. Raises ConfigurationError."""
+    """Derives the webhook password of a namespace from a secret file. Raises ``ConfigurationError``.
+
+    Returns None if the configuration names no files, or files that exist only in the pod of the daemon.
+    """
     files = (secret_file,) if secret_file is not None else settings.web.flagger.secret_files[:1]
     if secret_file is None and not all(map(pathlib.Path.exists, files)):
         return None

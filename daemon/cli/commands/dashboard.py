@@ -56,7 +56,10 @@ def run_dashboard(options: argparse.Namespace) -> int:
 
 @contextlib.asynccontextmanager
 async def serving(settings: Settings, connection: Sequence[str], *, port: int = 0) -> AsyncIterator[LocalAccess]:
-    """Yields the access, whose URL contains a secret. ``connection`` are arguments that select the cluster."""
+    """Serves the dashboard on this computer, and yields the access, whose URL contains a secret.
+
+    ``connection`` are the arguments that select the cluster.
+    """
     async with command_connection.connect(settings) as (client, _, session, local):
         dependencies = Dependencies(client.clock)
         user = await cluster.read_user_or_login(client)
@@ -64,6 +67,7 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
         informers = follow_cluster(
             settings, dependencies, view=view, client=client, report_state=lambda *_: None, handle_sync=lambda: None
         )
+
         async with following(settings, client, informers) as doubts:
             gates = cluster.build_gate_service(view, settings)
             queries = build_query_service(dependencies, view, gates, doubts.read)
@@ -76,6 +80,7 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
                 session=session,
                 client=client,
             )
+
             access = LocalAccess(secrets.token_urlsafe(32))
             actions = DashboardActions(
                 settings=settings, view=view, queries=queries, client=client, user=user, connection=connection
@@ -89,6 +94,7 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
                     *ActionApi(actions, client).routes(),
                 ]
             )
+
             runner = web.AppRunner(app, access_log=None, shutdown_timeout=_SHUTDOWN_SECONDS)
             await runner.setup()
             try:
@@ -103,7 +109,7 @@ async def serving(settings: Settings, connection: Sequence[str], *, port: int = 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _CacheHealth:
-    """Implements ``HealthChecker``."""
+    """Reports the health of the dashboard's cache. Implements ``HealthChecker``."""
 
     cache: protocols.CacheStatus
     view: ClusterView
@@ -115,7 +121,7 @@ class _CacheHealth:
 
 
 def _allow(_: web.Request) -> None:
-    """``LocalAccess`` has checked the caller before."""
+    """Allows every request, because ``LocalAccess`` has checked the caller before."""
 
 
 class ActionApi:
@@ -171,7 +177,10 @@ async def _answer(request: web.Request, run: Any) -> web.Response:
 
 
 def _describe_refusal(error: RefusalError) -> dict[str, Any]:
-    """``error`` has the whole text. A page shows ``problem``, and can open the dialog of the offered action."""
+    """The JSON body for a refused action.
+
+    ``error`` has the whole text. A page shows ``problem``, and can open the dialog of the offered action.
+    """
     offer = error.offer
     return {
         "error": str(error),

@@ -31,7 +31,7 @@ from daemon.util.parsing import text
 
 
 def run_explain(options: argparse.Namespace) -> int:
-    """Exit code 1 if an alert is malformed."""
+    """Runs ``pullback explain``. Exits with 1 if an alert is malformed."""
     settings = cluster.load_daemon_settings(options)
     group = _read_payload(options.payload)
     results = asyncio.run(_explain(settings, group))
@@ -68,6 +68,7 @@ def _explain_alert(
     if settings.policy.watchdog_alertname and alert.name == settings.policy.watchdog_alertname:
         heartbeat = Decision(Verdict.IGNORE, Reason.WATCHDOG, "webhooks of Alertmanager arrive")
         return _describe_decision(alert.fingerprint, alert.name, heartbeat)
+
     rule = find_rule(settings.rules, alert.labels)
     if rule is None:
         no_rule = Decision(Verdict.IGNORE, Reason.NO_RULE_MATCHES, "no rule of policy.rules matches")
@@ -76,6 +77,7 @@ def _explain_alert(
     if match.ref is None:
         unmatched = evaluation.evaluate_without_canary(alert, rule, match.reason or Reason.UNMATCHED, match.detail)
         return _describe_decision(alert.fingerprint, alert.name, unmatched, rule=rule)
+
     snapshot = view.snapshots.build(match.ref, view.states.get_or_create(match.ref))
     evidence = match.as_evidence()
     decision = evaluation.evaluate_alert(snapshot, alert, rule=rule, labels=settings.label_names, evidence=evidence)
@@ -83,6 +85,7 @@ def _explain_alert(
         # A webhook names one receiver for its group, and the API names those of each alert.
         routed = dataclasses.replace(alert, receivers=(*alert.receivers, receiver))
         decision = _check_is_polled(settings, routed, snapshot.canary) or decision
+
     would_write = decision.verdict is Verdict.ROLL_BACK and decision.reason is Reason.ALERT_FIRES
     writes = (
         [
@@ -99,7 +102,10 @@ def _explain_alert(
 
 
 def _check_is_polled(settings: Settings, alert: Alert, canary: Canary | None) -> Decision | None:
-    """Without ``alert_polling.match``, alerts come by a route, which this command cannot see."""
+    """Returns the decision to ignore an alert that polling does not bring to the canary, and otherwise None.
+
+    Without ``alert_polling.match``, alerts come by a route, which this command cannot see.
+    """
     selection = settings.alert_polling.selection
     if canary is not None and selection.lacks_route(alert) and not (alert.is_drill or settings.is_given(canary)):
         return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, describe_not_given(canary))
@@ -167,6 +173,7 @@ def run_plan(options: argparse.Namespace) -> int:
     controller = controller_of(canary)
     if refusal := preconditions.check_stable_ready(snapshot):
         raise errors.PullbackError(f"{ref}: {refusal.detail}")
+
     routes = snapshot.routes
     name = f"{canary.object_kind.kind} {canary.object_ref}"
     unread = "" if snapshot.receives_no_traffic else snapshot.traffic.unread_paths
@@ -183,6 +190,7 @@ def run_plan(options: argparse.Namespace) -> int:
         }
         for patch in list_zero_patches(routes)
     ]
+
     if document:
         table = "\n".join(map(_format_patch, document))
     elif unread:
@@ -193,6 +201,7 @@ def run_plan(options: argparse.Namespace) -> int:
         table = f"{ref} is at 0% on every route: " + ", ".join(str(route.ref) for route in routes)
     else:
         table = f"no route sends requests to {ref}"
+
     if sticky := describe_session_paths(routes):
         table += f"\n# {sticky} keeps sessions with the canary at weight 0. No printed command ends them."
     if missing := messages.describe_missing_command(canary, unread):
@@ -204,7 +213,8 @@ def run_plan(options: argparse.Namespace) -> int:
 
 
 async def _read_permitted(settings: Settings, ref: CanaryRef) -> tuple[ClusterView, bool]:
-    """Also returns whether the user may read all routes that the daemon watches."""
+    """Reads the namespaces that the user may read. Also returns whether the user may read all routes that the daemon
+    watches."""
     refused: list[Resource] = []
     async with cluster.connect(settings) as client:
         permitted = await cluster.limit_to_permitted(settings, client, ref.namespace)

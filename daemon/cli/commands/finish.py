@@ -59,19 +59,24 @@ class FinishProgress:
 
 
 def run_finish(options: argparse.Namespace) -> int:
-    """Exit code 0 if the release is finished (with ``--wait 0``: if it is requested), 1 if it takes too long or is not
-    confirmed, 2 if it cannot ask for confirmation."""
+    """Runs ``pullback finish``.
+
+    Exits with 0 if the release is finished (with ``--wait 0``: if it is requested), with 1 if it takes too long or is
+    not confirmed, and with 2 if it cannot ask for confirmation.
+    """
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     progress = asyncio.run(_check(settings, ref))
     if not progress.is_finished:
         asyncio.run(_check_owners(settings, progress))
+
     if not progress.is_finished and not _runs_same_version(progress) and not options.yes:
         if not terminal.can_confirm("finish"):
             return 2
         if not terminal.confirm(_format_question(progress)):
             terminal.print_error("nothing is changed")
             return 1
+
     progress = asyncio.run(_execute(settings, progress, options.wait))
     document = _result_document(progress)
     if progress.is_finished and (
@@ -83,11 +88,12 @@ def run_finish(options: argparse.Namespace) -> int:
 
 
 async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
-    """Raises PullbackError if the release cannot be finished."""
+    """Reads how far the release is. Raises ``PullbackError`` if it cannot be finished."""
     async with cluster.connect(settings) as client:
         progress = await _read_progress(settings, client, ref)
     canary = progress.canary
     scene = progress.scene
+
     if canary.has_controller:
         raise errors.PullbackError(f"{ref}: {canary.controller} controls this canary and finishes its releases")
     if canary.is_by_replicas:
@@ -101,6 +107,7 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
         raise errors.PullbackError(f"{ref}: Rollback {scene.rollback} is active")
     if canary.is_frozen and not (progress.has_begun or _runs_same_version(progress)):
         raise user_actions.refuse_in_freeze(canary)
+
     has_had_all = scene.record is not None and revisions.has_reached_full(scene.record)
     has_passed_stages = canary.reached_stage >= 100
     if canary.stage_driven and not has_passed_stages and not _runs_same_version(progress):
@@ -115,7 +122,8 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
 
 
 async def _check_owners(settings: Settings, progress: FinishProgress) -> None:
-    """Raises PullbackError if a GitOps controller would undo it. Warns of what Helm can take away from stable."""
+    """Raises ``PullbackError`` if a GitOps controller would undo the end of the release. Warns of what Helm can take
+    away from stable."""
     async with cluster.connect(settings) as client:
         view = await cluster.read_cluster(settings, client, about=progress.canary.ref, warn=lambda _: None)
         owners = build_owners(settings, client)
@@ -149,8 +157,10 @@ async def _execute(settings: Settings, progress: FinishProgress, wait: float) ->
                     f"{stable.name} now has these fields of the canary, which Helm and kubectl apply do not remove: "
                     f"{text.to_single_line(', '.join(added))}; add them to its manifest, or remove them"
                 )
+
         if not progress.is_finished and canary.finish_revision != canary.revision:
             await _request_finish(settings, client, canary)
+
         if wait and not progress.is_finished:
             with ProgressLine(progress.waits_for) as line, contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(wait):

@@ -41,9 +41,9 @@ from daemon.util.parsing.pointers import join_pointer
 _PARALLEL_WRITES = 16
 _POLL_SECONDS = 0.1
 _DAEMON_SECONDS = 30.0
-"""For a daemon that runs to confirm a freeze. A change of its leader takes half of this."""
+"""How long to wait for a running daemon to confirm a freeze. A change of its leader takes half of this."""
 _DOUBT_SECONDS = 2.0
-"""The same if no daemon is known to run."""
+"""How long to wait for the confirmation of a freeze if no daemon is known to run."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -51,10 +51,10 @@ class _Result:
     namespaces: list[str] = dataclasses.field(default_factory=list)
     done: list[CanaryRef] = dataclasses.field(default_factory=list)
     failed: list[tuple[str, str]] = dataclasses.field(default_factory=list)
-    """A canary or a namespace, and why."""
+    """The canaries and namespaces for which the command has failed, each with the reason."""
     notes: list[str] = dataclasses.field(default_factory=list)
     is_view_whole: bool = True
-    """The person may list each kind of route."""
+    """Whether the person may list each kind of route."""
 
     def as_json(self, verb: str) -> dict[str, Any]:
         return {
@@ -108,17 +108,20 @@ async def _freeze(settings: Settings, namespace: str | None, reason: str) -> _Re
     async with cluster.connect(settings) as client:
         user = annotations.limit_text(await cluster.read_user_or_login(client))
         request = Request(user, annotations.limit_text(reason))
+
         scope = await _find_scope(settings, client, namespace, result)
         await _list_frozen(scope, client)
         namespaces = scope.kubernetes.namespaces or _list_used(
             await cluster.read_cluster(scope, client, about=NO_CANARY, warn=lambda _: None)
         )
         await _for_each(namespaces, lambda name: _begin(client, name, request, result), result)
+
         # Only now, so that these reads delay no write.
         view = await _read_changed(scope, client, result)
         canaries = _list_canaries(view, result)
         for canary in (canary for canary in canaries if canary.is_under_analysis):
             await _apply_to_release(client, canary, {annotations.ACTION_BY: None})
+
         unconfirmed = await _await_daemon(settings, client, result)
         if view is not None:
             for name in unconfirmed if result.is_view_whole else ():
@@ -129,13 +132,16 @@ async def _freeze(settings: Settings, namespace: str | None, reason: str) -> _Re
 
 
 def _list_used(view: ClusterView) -> list[str]:
-    """Each namespace with a workload can get a canary later. Managed clusters refuse writes to their own ones."""
+    """Lists the namespaces to freeze. Each namespace with a workload can get a canary later.
+
+    Those that begin with ``kube-`` count only with a canary, because managed clusters refuse writes to their own ones.
+    """
     used = {namespace for namespace in view.store.list_namespaces() if not namespace.startswith("kube-")}
     return sorted(used | {canary.ref.namespace for canary in view.store.canaries()})
 
 
 async def _begin(client: KubernetesClient, namespace: str, request: Request, result: _Result) -> None:
-    """A freeze that exists keeps its start, its reasons and its passages."""
+    """Freezes one namespace. A freeze that exists keeps its start, its reasons and its passages."""
     writer = KubernetesFreezeClient(client)
 
     async def add_request() -> Freeze:
@@ -194,7 +200,10 @@ async def _await_daemon(settings: Settings, client: KubernetesClient, result: _R
 
 
 async def _store_shares(client: KubernetesClient, view: ClusterView, namespace: str) -> None:
-    """A daemon that comes later knows only the weights that it has recorded, and would lower all others to 0%."""
+    """Records in the freeze the share of the requests that each version has, in place of the daemon.
+
+    A daemon that comes later knows only the weights that it has recorded, and would lower all others to 0%.
+    """
     if (freeze := view.store.freeze(namespace)) is not None:
         missing = entries.find_missing(
             view.store, view.snapshots, freeze=freeze, canaries=view.store.canaries_in(namespace), now=None
@@ -264,7 +273,8 @@ async def _for_each(namespaces: Iterable[str], write: Callable[[str], Awaitable[
 
 
 async def _read_changed(scope: Settings, client: KubernetesClient, result: _Result) -> ClusterView | None:
-    """None if the person may not read the canaries. The change needs no such right."""
+    """Reads the cluster after the change. Returns None if the person may not read the canaries, a right that the change
+    does not need."""
 
     def note_refusal(resource: Resource) -> None:
         result.is_view_whole = False
@@ -287,7 +297,10 @@ def _list_canaries(view: ClusterView | None, result: _Result) -> list[Canary]:
 
 
 async def _apply_to_release(client: KubernetesClient, canary: Canary, action: dict[str, str | None]) -> None:
-    """``action`` is for the timeline, which names who has ended a pause. The freeze does not depend on either write."""
+    """Writes the annotations ``action`` to a canary, and applies the freeze or its end to a Rollout.
+
+    ``action`` is for the timeline, which names who has ended a pause. The freeze does not depend on either write.
+    """
     with contextlib.suppress(errors.ExternalError):
         if canary.action_by or action[annotations.ACTION_BY]:
             writer = KubernetesCanaryClient(client, {canary.ref: canary}.get)

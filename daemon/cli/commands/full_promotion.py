@@ -32,24 +32,25 @@ from daemon.util import errors
 
 _POLL_SECONDS = 1.0
 _WAIT_SECONDS = 600.0
-"""The default progress deadline of both controllers."""
+"""How long the command waits for the release: the default progress deadline of both controllers."""
 
 
 @dataclasses.dataclass(slots=True)
 class FullPromotion:
-    """All methods raise PullbackError if the version cannot be promoted."""
+    """The full promotion of one version. All methods raise ``PullbackError`` if the version cannot be promoted."""
 
     settings: Settings
     client: KubernetesClient
     ref: CanaryRef
     revision: str | None
-    """None: the version that the workload has at the first read."""
+    """The revision to promote. None means the version that the workload has at the first read."""
     reason: str
     _awaited_template: str = dataclasses.field(default="", init=False)
-    """The pod template of that version, if the controller had no name for it then."""
+    """The hash of the pod template to promote, if the controller had no name for its version at the first read."""
 
     async def wait(self, *, until_promoted: bool = False) -> tuple[CanaryReading, Progress]:
-        """Returns when the release is ready for its promotion, or promoted."""
+        """Waits until the release is ready for its promotion, or promoted. With ``until_promoted``, only the latter
+        counts."""
         ends = {Progress.PROMOTED} if until_promoted else {Progress.PROMOTED, Progress.READY}
         reading, progress = await self._read()
         with ProgressLine(progress.value) as line, contextlib.suppress(TimeoutError):
@@ -70,6 +71,7 @@ class FullPromotion:
         self.revision = self.revision or status.canary.revision
         if self.revision != status.canary.revision:  # only a whole release names its ConfigMaps
             status = await seen_version.add_live_config(status, self.client)
+
         is_restarted = not full_promotion.is_newest(status, self.revision) and await self._is_restarted(reading)
         workload = reading.view.store.workload(status.canary)
         rollbacks = tuple(reading.view.store.records(self.ref))
@@ -84,7 +86,10 @@ class FullPromotion:
         return reading, progress
 
     def _awaits_name(self, reading: CanaryReading) -> bool:
-        """Flagger notices a deployment only at its next interval, and names the previous version until then."""
+        """Whether the controller has no revision for the deployed pod template yet.
+
+        Flagger notices a deployment only at its next interval, and names the previous version until then.
+        """
         canary = reading.status.canary
         store = reading.view.store
         workload = store.workload(canary)
@@ -149,10 +154,12 @@ class FullPromotion:
         canary = reading.status.canary
         if progress is Progress.PROMOTED:
             return canary
+
         if ended_hold := holds.end_by_hand(canary, user):
             reason = {annotations.ACTION_REASON: annotations.limit_text(self.reason)}
             canaries = KubernetesCanaryClient(self.client, {self.ref: canary}.get)
             canary = await canaries.annotate(canary, ended_hold | reason)
+
         if not controller_of(canary).traits.copies_to_stable:
             return await self._controller.skip_analysis(canary, "", now)
         if canary.skips_analysis:

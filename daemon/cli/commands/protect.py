@@ -77,7 +77,10 @@ async def _protect(settings: Settings, selection: Selection, options: argparse.N
 
 
 async def _warn_of_unread_routes(client: KubernetesClient, selection: Selection) -> None:
-    """Linkerd has a kind of the same name as the Gateway API. A canary in it would only be reported as missing."""
+    """Warns of HTTPRoutes of Linkerd with several backends.
+
+    Linkerd has a kind of the same name as the Gateway API. A canary in it would only be reported as missing.
+    """
     try:
         routes, _ = await client.list(_LINKERD_ROUTES, selection.namespace)
     except errors.ExternalError:
@@ -93,7 +96,8 @@ async def _warn_of_unread_routes(client: KubernetesClient, selection: Selection)
 
 
 async def _expect_canaries(fleet: Fleet, selection: Selection) -> set[CanaryRef]:
-    """Adds those before their first release. Returns the routes that ``--all`` leaves out, because nothing runs."""
+    """Adds the canaries before their first release to the store. Returns the routes that ``--all`` leaves out, because
+    nothing runs."""
     store = fleet.store
     if selection.name:
         await first_release.expect_canaries(store, [CanaryRef(selection.namespace or "", selection.name)])
@@ -117,6 +121,7 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
         planned = await fleet.plan(canaries, gates=options.gates, url=options.url)
     if options.name and not fleet.possible:
         raise MissingError(fleet.plans[0].missing)
+
     for warning in protect_report.list_warnings(fleet.plans):
         terminal.print_warning(warning)
     installation = fleet.installation
@@ -126,6 +131,7 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
     ):
         terminal.print_warning(f"{one.observed}; {one.fix}")
     await gitops.warn_about_setup(installation.settings, installation.client, fleet.store, canaries)
+
     if options.output == "rules":
         return _print_rules(fleet)
     if options.output:
@@ -133,6 +139,7 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
             sys.stdout.write("# Add the file that -o rules prints to the rule_files of Prometheus.\n")
         print_for_git(planned)
         return 0
+
     terminal.print_text(protect_report.describe_found(fleet))
     try:
         is_applied = await _apply(planned, "protect", options)
@@ -141,6 +148,7 @@ async def _protect_fleet(fleet: Fleet, canaries: Sequence[Canary], options: argp
         is_applied = await _apply(await fleet.plan(canaries, gates=options.gates, url=options.url), "protect", options)
     if not is_applied:
         return 1
+
     await protections.remember(installation, (one.canary for one in fleet.possible))
     await fleet.mark()
     with terminal.ProgressLine("Verifying") as progress:
@@ -167,12 +175,14 @@ async def _read_fleet(
         raise MissingError(
             f"Pullback does not watch the namespace {selection.namespace}; add it to rbac.namespaces of the chart"
         )
+
     # First, so that a canary that is created and protected meanwhile does not seem deleted.
     additions = await Additions.read(installation.client, str(installation))
     refused: list[Resource] = []
     settings = installation.settings
     client = installation.client
     view = await cluster.read_cluster(settings, client, about=NO_CANARY, on_refusal=refused.append)
+
     unreadable = {one.namespace for one in view.unreadable.all()}
     known = set() if selection.name or refused else installation.protected | additions.canaries
     deleted = {
@@ -198,6 +208,7 @@ def _select_canaries(
         (one for one in fleet.store.canaries() if not (one.is_drill or one.deleting)), key=lambda one: one.ref
     )
     selected = [one for one in known if selection.finds(fleet.store, one.ref) and one.ref not in unused]
+
     if selection.name and not selected:
         others = ", ".join([one.ref.name for one in known if one.ref.namespace == selection.namespace][:10])
         ref = CanaryRef(selection.namespace or "", selection.name)
@@ -222,7 +233,7 @@ def _select_canaries(
 async def _find_monitoring(
     connection: CommandConnection, options: argparse.Namespace
 ) -> tuple[Endpoint | None, Endpoint | None]:
-    """Prometheus and Alertmanager: of the arguments, else of the daemon's settings, else from the Services."""
+    """Finds Prometheus and Alertmanager: in the arguments, else in the daemon's settings, else among the Services."""
     client, api, session, settings = connection
     services: list[dict[str, Any]] = []
     try:
@@ -259,7 +270,7 @@ async def _find_monitoring(
 
 
 async def _apply(planned: Sequence[Change], command: str, options: argparse.Namespace) -> bool:
-    """False if the person declines."""
+    """Asks for confirmation, and makes the changes. Returns False if the person declines."""
     if not confirm(planned, command, options):
         return False
     for change in planned:
@@ -288,7 +299,8 @@ def _print_rules(fleet: Fleet) -> int:
 
 
 def print_for_git(planned: Sequence[Change]) -> None:
-    """Values of the chart are a comment, so that kubectl accepts the output."""
+    """Prints the changes as manifests for Git. Values of the chart are a comment, so that kubectl accepts the
+    output."""
     for change in planned:
         if change.comment:
             sys.stdout.write(f"# {change.comment}\n")

@@ -44,12 +44,15 @@ from daemon.util.parsing import text
 _POLL_SECONDS = 0.5
 _MAX_ROLLBACK_WAIT = 30.0
 _REVISION = re.compile(r"\d{1,19}")
-"""Kubernetes counts revisions with 64 bits, and ``int`` refuses thousands of digits."""
+"""Matches a revision number. Kubernetes counts revisions with 64 bits, and ``int`` refuses thousands of digits."""
 
 
 def run_revert(options: argparse.Namespace) -> int:
-    """Exit code 0 if the version serves (with ``--wait 0``: if its pod template is written), 1 if it fails, takes too
-    long, cannot last or is not confirmed, 2 if it cannot ask for confirmation."""
+    """Runs ``pullback revert``.
+
+    Exits with 0 if the version serves (with ``--wait 0``: if its pod template is written). Exits with 1 if the revert
+    fails, takes too long, cannot last or is not confirmed, and with 2 if it cannot ask for confirmation.
+    """
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     reason = options.reason
@@ -65,6 +68,7 @@ def run_revert(options: argparse.Namespace) -> int:
             output=options.output,
             revision=options.revision,
         )
+
     asyncio.run(gitops.warn_about_revert(settings, plan))
     if plan.choice is not None and not options.yes:
         if not terminal.can_confirm("revert"):
@@ -73,6 +77,7 @@ def run_revert(options: argparse.Namespace) -> int:
             terminal.print_error("nothing is changed")
             return 1
         plan = asyncio.run(_renew(settings, plan, options))
+
     try:
         return _carry_out(settings, plan, options, reason)
     except errors.Conflict:  # the other client can have done the same
@@ -96,7 +101,8 @@ def _carry_out(settings: Settings, plan: PlannedRevert, options: argparse.Namesp
 
 
 def _read_target(options: argparse.Namespace) -> argparse.Namespace:
-    """``--to 3`` is also ``--to-revision 3``. In the result, ``to`` is what the person has typed, or empty."""
+    """Returns the options with ``--to 3`` also read as ``--to-revision 3``. In the result, ``to`` is what the person
+    has typed, or empty."""
     target = options.to
     if target == "":
         raise errors.PullbackError("--to needs a version")  # an unset variable of a script must not choose one
@@ -115,7 +121,8 @@ def _report_undone(plan: PlannedRevert, output: str) -> int:
 
 
 async def _verify(settings: Settings, canary: Canary, images: list[str], options: argparse.Namespace) -> dict[str, str]:
-    """The changes to the result if a route does not lead to the version."""
+    """Checks the routes after a revert. Returns the changes to the result document if a route does not lead to the
+    version."""
     if canary.has_controller:
         # The controller has verified the stable version. An opt-in rule has no pods between its releases.
         if problems := await find_route_problems(settings, canary.ref, None, 0):
@@ -130,9 +137,9 @@ async def _verify(settings: Settings, canary: Canary, images: list[str], options
 async def build_plan(
     settings: Settings, ref: CanaryRef, number: int | None, target: str = "", seen: str | None = None
 ) -> PlannedRevert | None:
-    """None if the revision is not promoted yet: a rollback is enough. ``number`` is a revision of the workload.
+    """Plans the revert. Returns None if the revision is not promoted yet, so that a rollback is enough.
 
-    ``seen`` is the revision that the person wants to replace.
+    ``number`` is a revision of the workload. ``seen`` is the revision that the person wants to replace.
     """
     async with cluster.connect(settings) as client:
         view = await cluster.read_cluster(settings, client, about=ref)
@@ -142,16 +149,19 @@ async def build_plan(
                 f"{cluster.no_canary(ref)}; if no route names it any more and the stable Deployment still has the bad "
                 "version, use `helm rollback` or `kubectl rollout undo`"
             )
+
         status = await seen_version.add_live_config(cluster.read_status(view, settings, canary.ref), client)
         intent = Intent("revert", target=target or str(number or ""))
         # The undo of people, or an earlier call of this command, also replaces the pod template. Only the plan tells.
         if seen is not None and not canary.is_named(seen.partition("@")[0]):
             confirmations.require_seen(status, seen, intent)
         plan = await _plan_canary(client, view, canary=canary, number=number, target=target)
+
     if plan is not None and _replaces_template(plan) and not is_deployed(seen, status.canary, status.deployed):
         deployed = _format_images(plan.state.workload.all_images)
         problem = f"{deployed} was deployed after revision {seen}, so nothing is changed"
         raise confirmations.refuse(status, problem, intent)
+
     if plan is None:
         stable = view.store.stable_workload(canary)
         version = _format_images(stable.all_images) if stable is not None else ""
@@ -184,12 +194,14 @@ async def _plan_canary(
 
 
 async def _renew(settings: Settings, confirmed: PlannedRevert, options: argparse.Namespace) -> PlannedRevert:
-    """What is left to do. While a person reads the question, a colleague or the pipeline can do the same."""
+    """Returns what is left to do of a confirmed plan. While a person reads the question, a colleague or the pipeline
+    can do the same."""
     ref = confirmed.canary.ref
     async with cluster.connect(settings) as client:
         reverts = _build_client(client)
         if not was_written(confirmed.state.workload, (await reverts.read(confirmed.canary)).workload):
             return confirmed  # half of an undo, such as its ConfigMap, would look like a new release
+
         view = await cluster.read_cluster(settings, client, about=confirmed.canary.ref)
         canary = view.store.canary(ref)
         plan = (
@@ -198,6 +210,7 @@ async def _renew(settings: Settings, confirmed: PlannedRevert, options: argparse
             else None
         )
         history, _ = await reverts.read_history(confirmed.canary)
+
     if plan is None or not _is_confirmed(plan, confirmed, history):
         name = confirmed.state.workload.name
         problem = f"the pod template of {name} has changed meanwhile, so run the command again only to replace that too"
@@ -207,7 +220,8 @@ async def _renew(settings: Settings, confirmed: PlannedRevert, options: argparse
 
 
 def _is_confirmed(plan: PlannedRevert, confirmed: PlannedRevert, history: Sequence[PodTemplate]) -> bool:
-    """Whether it leads to the same version, and replaces nothing that the person has not seen, such as a fix."""
+    """Whether the new plan leads to the confirmed version, and replaces nothing that the person has not seen, such as a
+    fix."""
 
     def read_deployed(planned: PlannedRevert) -> Version:
         return as_replica_set_has_it(planned.state.workload, planned.state.canary, history).identity
@@ -229,7 +243,8 @@ def _is_confirmed(plan: PlannedRevert, confirmed: PlannedRevert, history: Sequen
 
 
 async def _roll_back_canary(settings: Settings, ref: CanaryRef) -> None:
-    """The canary can still get the requests, if its release was not finished when the stable version was reverted."""
+    """Rolls back a canary that still gets requests. That happens if its release was not finished when the stable
+    version was reverted."""
     async with cluster.connect(settings) as client:
         view = await cluster.read_cluster(settings, client, about=ref)
         canary = view.store.canary(ref)
@@ -255,6 +270,7 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason:
             begun = await reverter.begin(plan.canary, plan.state, choice=plan.choice, by=user, reason=reason)
             done = dataclasses.replace(begun.restoration, sharers=plan.restoration.sharers)
             plan = dataclasses.replace(plan, restoration=done)
+
         started_at = clock.now()
         step = await reverter.advance(plan.canary)
         if wait > 0 and not isinstance(step, revert_steps.Finished | revert_steps.Failed):
@@ -264,10 +280,12 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason:
                         step = await run_until_ended(reverter, plan.canary, progress.update)
                 except TimeoutError:
                     step = await reverter.advance(plan.canary)  # what it waits for now
+
         if isinstance(step, revert_steps.Finished) and plan.state.canary.promotion_failed:
             step = await _return_to_primary(settings, client, plan.canary, wait)
         state = await _build_client(client).read(plan.canary)
         result = await configuration.verify(_build_client(client), plan.canary, plan.restoration)
+
     if result != plan.restoration:
         step = revert_steps.Failed("the pod template is written, but its pods can lack their configuration")
     plan = dataclasses.replace(plan, restoration=result)
@@ -275,7 +293,7 @@ async def _execute(settings: Settings, plan: PlannedRevert, wait: float, reason:
 
 
 async def _prepare(settings: Settings, client: KubernetesClient, plan: PlannedRevert) -> PlannedRevert:
-    """The plan with the earlier version label, if the subsets allow it."""
+    """Returns the plan with the earlier version label, if the subsets allow it."""
     if plan.choice is None or plan.is_deployed:
         return plan
     if plan.choice.template.template_hash == plan.state.workload.template_hash:
@@ -316,6 +334,7 @@ async def _return_to_primary(
                 return steps.Wait(problem)
             progress.update(problem)
             await asyncio.sleep(_POLL_SECONDS)
+
     view = await cluster.read_cluster(settings, client, about=canary.ref)
     patches = list_zero_patches(view.snapshots.route_statuses(canary))
     await RouteWriter(view.store, view.routes).close(patches, canary.backends)
@@ -361,6 +380,7 @@ def _format_question(plan: PlannedRevert, choice: ChosenVersion) -> str:
     config_maps = [f"  {line}" for line in plan.restoration.describe()]
     deployed = add_suffix(_format_images(workload.all_images), canary.configuration.find(canary.release))
     restart = " with a restart" if choice.restarts else ""
+
     if choice.is_deployed:
         release = f"{canary.ref}: {name} is on its way ({choice.evidence})"
         return "\n".join([release, "  skips the remaining steps of its release", *config_maps, "revert?"])
@@ -388,6 +408,7 @@ def _format_result(document: dict[str, Any], target: str = "") -> str:
         changes.append(f"  {document['failedEviction']}")
     command = f"pullback revert {document['name']} -n {document['namespace']}"
     command += f" --to {shlex.quote(target)}" if target else ""
+
     match document["state"]:
         case "finished":
             lines = _describe_finished(document, name, images)
@@ -403,6 +424,7 @@ def _format_result(document: dict[str, Any], target: str = "") -> str:
             lines = [f"{name}: pod template with {images} written; to finish: {command}"]
         case _:
             lines = [f"{name} not reverted yet: {document['detail']}", f"  to continue: {command}"]
+
     lines += changes
     lines += [f"  {other} reads that ConfigMap too; revert or restart it" for other in document.get("sharedWith", ())]
     if document["partial"]:

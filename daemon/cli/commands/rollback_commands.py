@@ -61,7 +61,10 @@ def run_rollback(options: argparse.Namespace) -> int:
 def request_rollback(
     settings: Settings, ref: CanaryRef, *, reason: str, dry_run: bool, wait: float, output: str, revision: str | None
 ) -> int:
-    """Exit code 0 if the canary is at 0% (with ``wait`` 0: if the rollback is requested), else 1."""
+    """Requests a rollback, and prints the result.
+
+    Returns the exit code: 0 if the canary is at 0% (with ``wait`` 0: if the rollback is requested), else 1.
+    """
     clock = Dependencies().clock
     rollback, is_new = asyncio.run(
         start_rollback(settings, ref, reason=reason, dry_run=dry_run, wait=wait, revision=revision)
@@ -86,12 +89,16 @@ async def _advise_revert(settings: Settings, ref: CanaryRef, reason: str) -> str
 async def start_rollback(
     settings: Settings, ref: CanaryRef, *, reason: str, dry_run: bool, wait: float, revision: str | None
 ) -> tuple[Rollback, bool]:
-    """The rollback, and whether it is new. An active rollback of the same revision is used again."""
+    """Creates a Rollback object, and waits for 0%. Returns the rollback, and whether it is new.
+
+    An active rollback of the same revision is used again.
+    """
     async with cluster.connect(settings) as client:
         canary, rollbacks = await cluster.read_for_rollback(settings, client, ref)
         # A rehearsal must not be offered a real rollback.
         intent = OTHER_ACTION if dry_run else Intent("rollback", reason)
         await seen_version.require(settings, client, canary=canary, seen=revision, intent=intent)
+
         rollback = next(
             (
                 one
@@ -102,6 +109,7 @@ async def start_rollback(
         )
         if rollback is None and not dry_run:
             rollback = await _find_completed(settings, client, canary, rollbacks)
+
         is_new = rollback is None
         if rollback is None:
             now = client.clock.now()
@@ -121,6 +129,7 @@ async def start_rollback(
                 canary_kind=canary.object_kind,
             )
             rollback = await rollback_client.KubernetesRollbackClient(client).create(request)
+
         if wait > 0:
             rollback = await _wait_until(client, rollback, wait, lambda one: one.phase in _AT_ZERO | _UNSUCCESSFUL)
     return rollback, is_new
@@ -150,7 +159,7 @@ async def _find_completed(
 async def _wait_until(
     client: KubernetesClient, rollback: Rollback, seconds: float, condition: Callable[[Rollback], bool]
 ) -> Rollback:
-    """The rollback as soon as it meets the condition, or after this time."""
+    """Returns the rollback as soon as it meets the condition, or after ``seconds``."""
     loop = asyncio.get_running_loop()
     deadline = loop.time() + seconds
     rollbacks = rollback_client.KubernetesRollbackClient(client)
@@ -194,7 +203,8 @@ def _format_rollback(rollback: Rollback, *, is_new: bool, wait: float, now: Call
 
 
 def run_release(options: argparse.Namespace) -> int:
-    """Exit code 0 if the rollback has ended (with ``--wait 0``: if the release is requested), else 1."""
+    """Runs ``pullback release``. Exits with 0 if the rollback has ended (with ``--wait 0``: if the release is
+    requested), else with 1."""
     settings = cluster.load_daemon_settings(options)
     ref = arguments.read_canary_ref(options, settings)
     rollback, document = asyncio.run(
@@ -208,7 +218,7 @@ def run_release(options: argparse.Namespace) -> int:
 async def _release(
     settings: Settings, ref: CanaryRef, reason: str, wait: float, revision: str | None
 ) -> tuple[Rollback, dict[str, Any]]:
-    """The document describes the cluster as it is after the release."""
+    """Ends the rollback. Returns it, with a document that describes the cluster as it is after the release."""
     async with cluster.connect(settings) as client:
         user = await cluster.read_user(client)
         rollback, before, owner = await _request_release(
@@ -217,6 +227,7 @@ async def _release(
         if wait > 0:
             rollback = await _wait_until(client, rollback, wait, lambda one: one.is_finished)
         after = await cluster.read_cluster(settings, client, about=ref) if wait > 0 else before
+
     snapshot = after.snapshots.observe(after.store.find_ref(ref))
     left = _list_replaced(after, rollback)
     canary = snapshot.canary
@@ -265,10 +276,12 @@ async def _request_release(
             raise cluster.no_canary(ref)
         if canary is not None:
             await seen_version.require(settings, client, canary, revision)
+
         findings = _list_findings(view, canary)
         if not (active or findings):
             raise errors.PullbackError(f"{ref}: no rollback is active{_retry_advice(_retry_command(canary))}")
         rollback = min(active, key=lambda one: one.dry_run) if active else findings[-1]
+
         owner = await gitops.warn_about_release(build_owners(settings, client), view, canary)
         # An earlier rollback of this version would still stop its own revision, and count against it in a revert.
         for record in findings if rollback in findings else [rollback]:
@@ -279,7 +292,8 @@ async def _request_release(
 
 
 def _list_findings(view: ClusterView, canary: Canary | None) -> list[Rollback]:
-    """After the promotion, nothing is left to ship."""
+    """Lists the rollbacks by the detection that a person can overrule. Empty after the promotion, when nothing is left
+    to ship."""
     if canary is None or canary.phase is CanaryPhase.SUCCEEDED:
         return []
     store = view.store
@@ -303,7 +317,10 @@ async def _mark_released(
 
 
 def _identify(view: ClusterView, rollback: Rollback) -> JudgedVersion | None:
-    """For a record of an earlier release of Pullback. None if the workload has another pod template by now."""
+    """Identifies the judged version of a rollback that an earlier release of Pullback has recorded without it.
+
+    Returns None if the workload has another pod template by now.
+    """
     canary = view.store.canary(view.store.find_ref(rollback.canary))
     if canary is None:
         return None
@@ -314,7 +331,8 @@ def _identify(view: ClusterView, rollback: Rollback) -> JudgedVersion | None:
 
 
 def _retry_command(canary: Canary | None) -> str:
-    """Starts another analysis of a revision that its controller has given up. Empty for all other canaries."""
+    """The command that starts another analysis of a revision that its controller has given up. Empty for all other
+    canaries."""
     if canary is None or not canary.is_given_up:
         return ""
     return controller_of(canary).commands(canary).retry
@@ -330,6 +348,7 @@ def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited:
         f"Rollback {rollback.namespace}/{rollback.name}: {rollback.phase}",
         f"  {without_reason(rollback.message) if is_described else f'released by {rollback.released_by}'}",
     ]
+
     if document["overruled"]:
         version = text.to_single_line(rollback.version or rollback.revision)
         lines += [
@@ -338,12 +357,14 @@ def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited:
         ]
         if rollback.judged is None:
             lines.append("  Pullback does not know the pod template of this version, so a restart ends the overrule")
+
     lines += [f"  restored: {one}" for one in document["restored"]]
     lines += [f"  not restored: {one}" for one in document["notRestored"]]
     if document["waitsForPods"]:
         lines.append("  the canary has no ready pods; Pullback restores these routes when it has pods again")
     elif has_waited and not rollback.is_finished:
         lines.append("  not processed yet: is `pullback serve` running?")
+
     if document["weight"]:
         lines.append(f"  the canary is at {document['weight']:g}%")
     elif document["weight"] is None:

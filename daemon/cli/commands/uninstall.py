@@ -35,7 +35,10 @@ _ATTEMPTS = 3
 
 
 async def run(settings: Settings, daemon: str, job: str | None) -> int:
-    """``daemon`` is NAMESPACE/NAME of the installation. ``job`` is the name of the Job that runs this command."""
+    """Gives all canaries back to their controllers, and returns the exit code.
+
+    ``daemon`` is NAMESPACE/NAME of the installation. ``job`` is the name of the Job that runs this command.
+    """
     namespace, name = daemon.split("/")
     async with cluster.connect(settings) as client:
         deployment = await changes.find(client, DEPLOYMENTS, namespace, name) if job else None
@@ -46,6 +49,7 @@ async def run(settings: Settings, daemon: str, job: str | None) -> int:
             )
             terminal.print_text("Neither Helm nor Argo CD has started this Job, so nothing is changed")
             return 0
+
         lease = KubernetesLeaseClient(client, namespace=settings.lease.namespace or namespace, name=settings.lease.name)
         async with _as_leader(lease, client.clock):
             result = await _leave(settings, client, daemon)
@@ -59,7 +63,10 @@ def _name_release(deployment: Mapping[str, Any] | None) -> str:
 
 
 def _is_run_as_hook(job: Mapping[str, Any], deployment: Mapping[str, Any] | None) -> bool:
-    """Helm annotates what it installs, and ``helm template`` does not. kubectl can also upgrade what Helm installed."""
+    """Whether Helm or Argo CD has started the Job as a hook.
+
+    Helm annotates what it installs, and ``helm template`` does not. kubectl can also upgrade what Helm installed.
+    """
     managers = managed_fields.list_owners(job, "spec")
     if any(manager.startswith("kubectl") for manager in managers):
         return False
@@ -85,7 +92,7 @@ async def _as_leader(lease: KubernetesLeaseClient, clock: system.Clock) -> Async
 
 
 async def _write_lease(lease: KubernetesLeaseClient, clock: system.Clock, holder: str) -> int:
-    """Returns the duration of the Lease if a replica has held it, and else 0."""
+    """Gives the Lease to ``holder``. Returns the duration of the Lease if a replica has held it, and else 0."""
 
     async def attempt() -> int:
         present = await lease.read()
@@ -100,10 +107,10 @@ async def _write_lease(lease: KubernetesLeaseClient, clock: system.Clock, holder
 
 
 async def _leave(settings: Settings, client: KubernetesClient, daemon: str) -> Removal:
-    """Each attempt reads the cluster again, because the controllers keep working.
+    """Gives the canaries back, in several attempts. Each reads the cluster again, because the controllers keep working.
 
-    All namespaces are read together, because a route can be in another one than its canary. If that fails, each gets
-    an attempt of its own, so that one that cannot be read stops no other.
+    All namespaces are read together, because a route can be in another one than its canary. If that fails, each gets an
+    attempt of its own, so that one that cannot be read stops no other.
     """
     watched = settings.kubernetes.namespaces
     present = [namespace for namespace in watched if not await _is_deleted(client, namespace)]
@@ -120,7 +127,10 @@ async def _leave(settings: Settings, client: KubernetesClient, daemon: str) -> R
 
 
 async def _is_deleted(client: KubernetesClient, namespace: str) -> bool:
-    """Its Role has gone with it, so it refuses each request. But a refusal alone can also hide canaries."""
+    """Whether the namespace is deleted, or being deleted.
+
+    Its Role has then gone with it, so it refuses each request. But a refusal alone can also hide canaries.
+    """
     try:
         return bool(at(await client.get_path(f"/api/v1/namespaces/{namespace}"), "metadata", "deletionTimestamp"))
     except errors.ExternalError as error:
@@ -146,12 +156,13 @@ async def _leave_once(settings: Settings, client: KubernetesClient, daemon: str,
 
 
 def _report(result: Removal, daemon: str, release: str) -> int:
-    """The last line is the result."""
+    """Prints the outcome, with the result in the last line, and returns the exit code."""
     namespace = daemon.partition("/")[0]
     option = "" if daemon == "pullback/pullback" else f" --installation={daemon}"
     unprotect = "pullback unprotect --all" + option
     for note in dict.fromkeys(result.notes):
         terminal.print_text(note)
+
     if result.problems:
         # Without a revision, Helm would go back to the one before the running one.
         revision = f"$(helm history {release} -n {namespace} | tail -n 1 | cut -f 1)"
@@ -162,6 +173,7 @@ def _report(result: Removal, daemon: str, release: str) -> int:
             f"Pullback is still needed: {'; '.join(result.problems)}"
         )
         return 1
+
     rest = (
         f"removes the annotations of {', '.join(sorted(result.left))}"
         if result.left

@@ -43,10 +43,10 @@ from daemon.util.parsing.lenient import mapping
 
 _POLL_SECONDS = 2.0
 _REASON_SECONDS = 10.0
-"""From a failure by the controller until the leader has stored its reason."""
+"""The most time from a failure by the controller until the leader has stored its reason."""
 _DEFAULT_INTERVAL_SECONDS = 60.0
 _NUMBERS = re.compile(r"\d[\d.,:]*( ?(ms|s|min|h)\b)? ?")
-"""A change of only these is no reason for another line."""
+"""Matches the numbers in a line of progress. A change of only these is no reason for another line."""
 
 
 class Result(enum.StrEnum):
@@ -149,7 +149,8 @@ class _Release:
         return await cluster.read_cluster(narrow, self._client, about=self._ref, warn=lambda _: None)
 
     async def _examine(self, view: ClusterView, *, has_seen_daemon: bool = False) -> _Outcome:
-        """``Result.TIMEOUT`` while the command must go on waiting."""
+        """Decides the outcome from one read of the cluster. It is ``Result.TIMEOUT`` while the command must go on
+        waiting."""
         self._ref = view.store.find_ref(self._ref)
         if self._template and view.store.canary(self._ref) is None:
             return _Outcome(Result.SUPERSEDED, "the canary is deleted", None)
@@ -157,9 +158,11 @@ class _Release:
         _, canary, workload, record, health = reading
         if workload.template_hash != self._template:
             return _Outcome(Result.SUPERSEDED, f"{workload.name} has another pod template now", record)
+
         # A pipeline can try a version again, and the record of its last attempt stays until it sets a weight.
         if (self._gate is None or canary.has_controller) and (ended := await self._find_end(reading)):
             return ended
+
         why = f"{self._awaited} {health.why}".strip()
         if self._gate is not None:
             answer = pipeline_gate.ask(self._gate, view, settings=self._settings, canary=canary, workload=workload)
@@ -174,6 +177,7 @@ class _Release:
                 protection.NO_REPLICA if answer.is_open else answer.detail, is_paused=canary.is_paused
             )
             why = why if reason in why else f"{reason} {why}"
+
         self._print_progress(reading, why)
         return _Outcome(Result.TIMEOUT, why, record)
 
@@ -202,12 +206,14 @@ class _Release:
         if self._is_running and _lacks_reason(view, canary):
             self._failed_after = waited if self._failed_after is None else self._failed_after
             is_current &= waited >= min(timeout, self._failed_after + _REASON_SECONDS)
+
         ended = is_current and _find_result(
             view, canary, health=health, template=self._template, waited=waited, is_settled=is_settled
         )
         self._awaited = await self._describe_awaited(canary) if ended and not _EXIT_CODES[ended[0]] else ""
         if not ended or self._awaited:
             return None
+
         result, detail = ended
         if result is Result.FAILED:
             record = await _read_last_counts(KubernetesRevisionClient(self._client), record, timeout - waited)
@@ -244,7 +250,10 @@ async def _wait(settings: Settings, ref: CanaryRef, timeout: float, gate: Webhoo
 
 
 async def _has_stable_data(client: KubernetesClient, canary: Canary, tracked: str) -> bool | None:
-    """Flagger copies the data at a promotion. None for a Secret, and if the user may not read the ConfigMap."""
+    """Whether stable has the data of a tracked ConfigMap, which Flagger copies at a promotion.
+
+    None for a Secret, and if the user may not read the ConfigMap.
+    """
     kind, _, name = tracked.partition("/")
     if kind != "configmap":
         return None
@@ -256,7 +265,10 @@ async def _has_stable_data(client: KubernetesClient, canary: Canary, tracked: st
 
 
 def _describe_protection(health: CanaryHealth) -> str:
-    """The gate of a canary that nothing watches is always open, and a pipeline must not take that for a verdict."""
+    """The words to add if the canary lacks protection.
+
+    The gate of a canary that nothing watches is always open, and a pipeline must not take that for a verdict.
+    """
     return "".join(f". {text}" for name, text in health.causes if name == "missing-protection")
 
 
@@ -267,7 +279,8 @@ def _lacks_reason(view: ClusterView, canary: Canary) -> bool:
 
 
 def _read_health(settings: Settings, view: ClusterView, canary: Canary, *, is_running: bool) -> CanaryHealth:
-    """A pipeline relies on the protection, so it also hears of a canary that nobody has protected."""
+    """Reads the health of a canary. A pipeline relies on the protection, so it also hears of a canary that nobody has
+    protected."""
     reader = HealthReader(view.store, view.snapshots, cluster.build_gate_service(view, settings))
     return reader.read_expecting(canary, protection.evaluate(canary, view.clock.now(), is_running=is_running))
 
@@ -275,7 +288,8 @@ def _read_health(settings: Settings, view: ClusterView, canary: Canary, *, is_ru
 async def _read_last_counts(
     client: KubernetesRevisionClient, record: CanaryRevision | None, timeout: float
 ) -> CanaryRevision | None:
-    """The leader stores the requests that have caused a rollback with its next write."""
+    """Reads the record again until its comparison is final. The leader stores the requests that have caused a rollback
+    with its next write."""
     with contextlib.suppress(TimeoutError, errors.ExternalError):
         async with asyncio.timeout(min(timeout, WRITE_SECONDS + _POLL_SECONDS)):
             while record is not None and (found := read_comparison(record)) is not None and not found.final:
@@ -287,7 +301,10 @@ async def _read_last_counts(
 def _find_result(
     view: ClusterView, canary: Canary, health: CanaryHealth, template: str, waited: float, *, is_settled: bool
 ) -> tuple[Result, str] | None:
-    """Directly after a deployment, the status of the canary is still that of the previous release."""
+    """The result of the release of this pod template, with its detail. None while it has no result.
+
+    Directly after a deployment, the status of the canary is still that of the previous release.
+    """
     records = view.store.revisions(canary.ref)
     record = revisions.find_by_template(records, template)
     is_back = revisions.is_back_at_stable(canary, records)
@@ -295,8 +312,10 @@ def _find_result(
     workload = view.store.workload(canary)
     stable = view.store.stable_workload(canary)
     is_deployed = workload is not None and workload.has_images_of(stable or workload)
+
     if is_back and (is_recorded or (is_deployed and is_settled)):
         return Result.UNCHANGED, "the workload has the stable version again"
+
     if record is not None and is_recorded:
         needs_person = health.state is HealthState.ACTION_REQUIRED and health.affects_users
         if needs_person or canary.is_past_deadline or health.state in _FAILED_STATES:
@@ -308,6 +327,7 @@ def _find_result(
             version = record.add_suffix(record.version) or record.revision
             return Result.PROMOTED, f"{version} is the stable version{_describe_unjudged(canary, record)}"
         return None
+
     if standstill.awaits_release(canary, workload, stable, records):
         return None
     if health.state is HealthState.IDLE and is_deployed and _is_noticed(canary, waited) and not canary.suspended:
@@ -316,7 +336,10 @@ def _find_result(
 
 
 def _describe_unjudged(canary: Canary, record: CanaryRevision) -> str:
-    """A pipeline must not take every promotion for a good verdict. Empty if there was one, or none was asked for."""
+    """The words to add to a promotion without a verdict. Empty if there was one, or none was asked for.
+
+    A pipeline must not take every promotion for a good verdict.
+    """
     if not (reason := explain_unjudged(canary, record)):
         return ""
     if record.milestones.is_undo:

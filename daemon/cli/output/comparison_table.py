@@ -9,7 +9,7 @@ _COLUMNS = {name.upper(): name for name in ("endpoint", "version", "requests", "
 
 
 def format_comparison(rows: Sequence[Mapping[str, Any]]) -> str:
-    """``rows`` are those of ``comparison_views.list_rows``. Empty if there are none."""
+    """Formats the rows of ``comparison_views.list_rows`` as a table. Empty if there are none."""
     lines = []
     for row in rows:
         for side in ("canary", "stable"):

@@ -36,7 +36,8 @@ def format_wide(rollbacks: Sequence[dict[str, Any]]) -> str:
 
 
 def format_short(rollbacks: Sequence[dict[str, Any]], width: int) -> str:
-    """If long names leave too little space, each reason has a line of its own."""
+    """Formats the rollbacks as a table of this width. If long names leave too little space, each reason has a line of
+    its own."""
     if not rollbacks:
         return _EMPTY
     columns = {"RECEIVED (UTC)": "received", "CANARY": "canary", "PHASE": "phase"}
@@ -54,13 +55,15 @@ def format_short(rollbacks: Sequence[dict[str, Any]], width: int) -> str:
 
 
 def _shorten_reason(rollback: dict[str, Any]) -> str:
-    """A person's words have neither a reason code nor statistics, even if they look like them."""
+    """The reason of a rollback without its code and statistics. A person's words stay whole: they have neither, even if
+    they look like them."""
     reason: str = rollback["reason"]
     return reason if rollback.get("trigger") == Trigger.MANUAL else without_statistics(without_reason(reason))
 
 
 def _needs_whole_reason(row: dict[str, Any]) -> bool:
-    """The exit code, or the answer of a check, stands late in the reason of a controller."""
+    """Whether the reason must not be cut. The exit code, or the answer of a check, stands late in the reason of a
+    controller."""
     return row.get("trigger") == Trigger.CONTROLLER
 
 

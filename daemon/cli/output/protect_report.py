@@ -32,7 +32,7 @@ def describe_found(fleet: Fleet) -> str:
 
 
 def describe_changes(planned: Sequence[Change]) -> str:
-    """The same change of many objects stands once, with all their names."""
+    """Lists the planned changes. The same change of many objects stands once, with all their names."""
     groups = defaultdict[tuple[str, str], list[str]](list)
     for one in planned:
         subject, _, action = one.description.partition(": ")
@@ -83,7 +83,8 @@ def _describe_alert_names(fleet: Fleet) -> list[str]:
 
 
 def _describe_coverage(plan: CanaryPlan) -> list[str]:
-    """The remedy of a canary that is not protected stands with the reason."""
+    """The lines about what the protection of a canary covers. The remedy of a canary that is not protected is left out,
+    because it stands with the reason."""
     if plan.coverage is None:
         return []
     remedy = [f"To see more, {plan.coverage.remedy}."] if plan.coverage.remedy and not plan.missing else []
@@ -101,12 +102,14 @@ def describe_all(fleet: Fleet) -> str:
         for one in fleet.plans
     ]
     lines = [terminal.format_table(rows, _COLUMNS, empty="No canary is left."), ""]
+
     covered = ((plan, " ".join(_describe_coverage(plan))) for plan in fleet.plans if plan.coverage and not plan.missing)
     for coverage, names in _group(covered).items():
         lines += _wrap(f"{', '.join(names)}: {coverage}")
     for limit, names in _group((plan, limit) for plan in fleet.plans for limit in plan.limits).items():
         lines += _wrap(limit if len(names) == len(rows) else f"{', '.join(names)}: {limit}")
     lines += _describe_alert_names(fleet)
+
     unprotected = [one for one in fleet.plans if one.missing]
     for reason, names in _group((one, one.missing) for one in unprotected).items():
         text = f"{', '.join(names)} {'are' if names[1:] else 'is'} not protected: {reason}"

@@ -31,7 +31,7 @@ STATE_LABELS = {
     HealthState.PROGRESSING: "in analysis",
     HealthState.IDLE: "no analysis",
 }
-"""The labels of the dashboard, in lower case."""
+"""The label of each health state: that of the dashboard, in lower case."""
 _IN_BAKE = "in bake"
 _PROMOTING = "in promotion"
 
@@ -53,14 +53,14 @@ def label_health(health: CanaryHealth) -> str:
 
 
 def label_document(health: dict[str, Any]) -> str:
-    """The same for the health in a document."""
+    """The label of the health in a document, like ``label_health``."""
     if health.get("isPromoting"):
         return _PROMOTING
     return _IN_BAKE if health.get("bakeEndsAt") else STATE_LABELS[HealthState(health["state"])]
 
 
 def describe_state(health: dict[str, Any]) -> str:
-    """The label, and since when it applies."""
+    """The label of the health in a document, and since when it applies."""
     since = f" since {messages.describe_time(health['since'])}" if health["since"] else ""
     return f"{label_document(health)}{since}"
 
@@ -71,7 +71,11 @@ def label_protection(protection: dict[str, Any]) -> str:
 
 
 def is_verdict_shown(canary: dict[str, Any]) -> bool:
-    """An alert can be about harm that the requests do not show. Then "healthy" would contradict the line above."""
+    """Whether the status shows the verdict of a canary. It hides a verdict that is not current, and "healthy" while
+    users are affected.
+
+    An alert can be about harm that the requests do not show. Then "healthy" would contradict the line above.
+    """
     verdict = canary.get("verdict")
     if not verdict or not verdict.get("isCurrent", True):
         return False
@@ -82,7 +86,8 @@ def is_verdict_shown(canary: dict[str, Any]) -> bool:
 
 
 def format_overview(overview: Overview, size: os.terminal_size) -> str:
-    """At most one screen. Canaries without a revision under analysis are left out first, then causes and next steps."""
+    """Formats the overview in at most one screen. Canaries without a revision under analysis are left out first, then
+    causes and next steps."""
     if not overview.canaries:
         return "\n\n".join(["no canaries", *filter(None, ["\n".join(_list_problems(overview))])])
     above = textwrap.wrap(_describe_counts(overview), size.columns)
@@ -110,7 +115,7 @@ def _describe_counts(overview: Overview) -> str:
 
 
 def _format_rows(overview: Overview, height: int, width: int) -> list[str]:
-    """As many canaries as fit. If not all details fit, only the most urgent canaries have them."""
+    """Formats as many canaries as fit. If not all details fit, only the most urgent canaries have them."""
     active = [one for one in overview.canaries if one.health.state is not HealthState.IDLE or one.health.bake_ends_at]
     if len(overview.canaries) < height:
         head, rows = _format_canary_table(overview.canaries, overview.now, width)
@@ -119,12 +124,14 @@ def _format_rows(overview: Overview, height: int, width: int) -> list[str]:
             return lines
     if not active:
         return ["No canary needs attention, and no revision is under analysis."]
+
     head, rows = _format_canary_table(active[:height], overview.now, width)
     left = height - 1 - sum(len(row.short) for row in rows)
     is_cut = left < 0 or len(active) > len(rows)
     left -= is_cut
     while left < 0 and len(rows) > 1:
         left += len(rows.pop().short)
+
     lines = [head]
     for row in rows:
         left -= len(row.full) - len(row.short)
@@ -141,7 +148,8 @@ class _Row:
 
 
 def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, width: int) -> tuple[str, list[_Row]]:
-    """A long name has a line of its own, so that it leaves space for the cause of every row."""
+    """Returns the head of the table, and the lines of each canary. A long name has a line of its own, so that it leaves
+    space for the cause of every row."""
     names = [str(one.ref) for one in canaries]
     long = [terminal.measure(name) > width * _LONGEST_NAME for name in names]
     head, *table = terminal.format_table(
@@ -158,6 +166,7 @@ def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, 
         {"CANARY": "canary", "WEIGHT": "weight", "STATE": "state", "SINCE": "since", "WHY": "why"},
         empty="",
     ).splitlines()
+
     rows = []
     for name, is_long, line, one in zip(names, long, table, canaries, strict=True):
         above = [name] if is_long else []
@@ -176,7 +185,7 @@ def _format_canary_table(canaries: Sequence[CanaryRow], now: datetime.datetime, 
 
 
 def _format_step(row: CanaryRow, width: int) -> list[str]:
-    """A command is never shortened, because people copy it."""
+    """The lines with the next step for a canary. A command is never shortened, because people copy it."""
     step = row.health.next_step
     command = row.health.command
     if not command:
@@ -186,7 +195,8 @@ def _format_step(row: CanaryRow, width: int) -> list[str]:
 
 
 def _list_problems(overview: Overview) -> list[str]:
-    """Freezes, routes without pods, follow-ups for a person, and notices that were not accepted."""
+    """Lists the problems below the table: freezes, routes without pods, follow-ups for a person, and notifications that
+    were not accepted."""
     problems = [f"{text.to_single_line(one.text)}; to end that: {one.command}" for one in overview.freezes]
     problems += [f"{one.ref}  {text.to_single_line(route)}" for one in overview.canaries for route in one.empty_routes]
     for rollback in overview.rollbacks:
@@ -207,7 +217,7 @@ def _describe_problems(rollback: Rollback, now: datetime.datetime) -> Iterator[s
 
 
 def format_age(now: datetime.datetime, since: datetime.datetime | None) -> str:
-    """As kubectl prints it: ``45s``, ``12m``, ``5h``, ``3d``. A dash if the time is unknown."""
+    """Formats an age as kubectl does: ``45s``, ``12m``, ``5h``, ``3d``. A dash if the time is unknown."""
     if since is None:
         return "-"
     seconds = max(0, int((now - since).total_seconds()))
@@ -221,7 +231,8 @@ def format_age(now: datetime.datetime, since: datetime.datetime | None) -> str:
 
 
 def format_document(document: dict[str, Any], *, with_table: bool) -> str:
-    """With the table, only canaries with a release or a problem have details."""
+    """Formats the document of ``pullback status`` for ``-o wide``. With the table, only canaries with a release or a
+    problem have details."""
     canaries = document["canaries"]
     rollbacks = document["rollbacks"]
     sections = [
@@ -278,7 +289,7 @@ def _format_canaries(canaries: list[dict[str, Any]]) -> str:
 
 
 def _format_canary(canary: dict[str, Any]) -> str:
-    """Its state and weight, why, what it waits for, and what to do next."""
+    """Formats the details of one canary: its state and weight, why, what it waits for, and what to do next."""
     name = f"{canary['namespace']}/{canary['name']}"
     revision = canary["revision"]
     version = versions.describe_revision(canary["versionName"] or "", revision) if revision else "no revision"
@@ -301,11 +312,13 @@ def _format_canary(canary: dict[str, Any]) -> str:
         rows.append(("approval", messages.describe_approval(canary["approval"])))
     if not canary["record"]:
         rows.append(("record", "no CanaryRevision"))
+
     if is_verdict_shown(canary):
         verdict = canary["verdict"]
         judged = f"{verdict['state']} at {messages.describe_time(verdict['at'])}"
         judged += f" by the rule {verdict['rule']}" if verdict.get("rule") else ""
         rows.append(("verdict", f"{judged}: {text.to_single_line(verdict['evidence'])}"))
+
     printed: set[str] = set()
     for webhook, gate in canary["gates"].items():
         answer = messages.describe_answer(gate)
@@ -314,6 +327,7 @@ def _format_canary(canary: dict[str, Any]) -> str:
         printed.add(answer)
         last_answer = messages.describe_last_answer(gate)
         rows += [("", last_answer)] if last_answer else []
+
     rows += _describe_settings(canary)
     return "\n".join([f"{name}  {version}  {canary['phase']} at {describe_weight(canary)}", *terminal.align(rows)])
 
@@ -393,7 +407,7 @@ def _format_follow_ups(rollbacks: list[dict[str, Any]]) -> str:
 
 
 def list_open_follow_ups(rollback: dict[str, Any]) -> Iterator[str]:
-    """Unfinished follow-ups, and those of an active rollback that a person must do."""
+    """Yields a line for each unfinished follow-up, and for each one of an active rollback that a person must do."""
     is_active = rollback["phase"] not in _FINISHED_PHASES
     for one in rollback["followUps"]:
         if one["state"] in _UNFINISHED_FOLLOW_UPS or (is_active and one["state"] in _MANUAL_FOLLOW_UPS):
@@ -401,7 +415,7 @@ def list_open_follow_ups(rollback: dict[str, Any]) -> Iterator[str]:
 
 
 def _format_notices(rollbacks: list[dict[str, Any]]) -> str:
-    """Notices that a channel has not accepted."""
+    """Formats a table of the notifications that a channel has not accepted."""
     undelivered = [
         notice
         | {

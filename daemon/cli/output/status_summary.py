@@ -15,7 +15,7 @@ from daemon.util.parsing.json_types import MutableJson
 type _Row = tuple[str, str]
 
 _HEIGHT = 23
-"""A terminal of 24 lines also shows the next prompt."""
+"""The most lines of one summary, so that a terminal of 24 lines also shows the next prompt."""
 _INDENT = len("  protection  ")
 _MAX_CHANGES = 4
 _MAX_PROBLEMS = 3
@@ -24,11 +24,12 @@ _TROUBLE = frozenset(
     {HealthState.ACTION_REQUIRED, HealthState.ROLLING_BACK, HealthState.ROLLED_BACK, HealthState.BLOCKED}
 )
 _QUOTING_ROWS = frozenset({"why", "changed", "verdict"})
-"""They have texts of alerts and applications, which must not look like a command to run."""
+"""The rows that have texts of alerts and applications, which must not look like a command to run."""
 
 
 def format_summaries(document: MutableJson, width: int, taken: int = 0) -> str:
-    """``taken`` are the lines that a headline has above them."""
+    """Formats a summary of one screen for each canary. ``taken`` is the number of lines that a headline has above
+    them."""
     return "\n\n".join(
         _format_canary(one, document["rollbacks"], width, _HEIGHT - taken) for one in document["canaries"]
     )
@@ -66,7 +67,8 @@ def _is_idle(canary: MutableJson) -> bool:
 
 
 def _is_in_trouble(canary: MutableJson) -> bool:
-    """Then the reader has no time for what Pullback can miss in general."""
+    """Whether the canary affects users or is in a state of trouble. The reader then has no time for what Pullback can
+    miss in general."""
     return bool(canary["health"]["affectsUsers"] or canary["health"]["state"] in _TROUBLE)
 
 
@@ -109,7 +111,8 @@ def _describe_users(canary: MutableJson) -> str:
 
 
 def _split_why(health: MutableJson) -> list[str]:
-    """Each cause gets its own lines, so that a long one does not push the next off the screen."""
+    """Splits the explanation into a paragraph for each cause, so that a long one does not push the next off the
+    screen."""
     causes = [cause["text"] for cause in health.get("causes", ())]
     return list(filter(None, (*causes, health["course"]))) if len(causes) > 1 else [health["why"]]
 
@@ -151,7 +154,7 @@ def _describe_release(canary: MutableJson, rollbacks: Sequence[MutableJson]) -> 
 
 
 def _describe_record(record: MutableJson) -> _Row:
-    """A page after the promotion is stored as a ``Rollback`` too."""
+    """The row about a ``Rollback`` object. A page after the promotion is stored as one too."""
     if record["isPage"]:
         return "page", f"at {messages.describe_time(record['received'])}; it has moved no traffic"
     return "rollback", _describe_rollback(record)
@@ -190,7 +193,8 @@ def _limit(label: str, entries: Sequence[str], most: int) -> list[_Row]:
 
 
 def _fit(rows: Sequence[_Row], width: int, height: int) -> list[str]:
-    """Shortens all long texts equally. If that is not enough, the last lines are left out."""
+    """Lays out the rows within this width and height. Shortens all long texts equally. If that is not enough, the last
+    lines are left out."""
     lines: list[str] = []
     for most in range(_MAX_ROW_LINES, 0, -1):
         lines = []
@@ -207,7 +211,10 @@ def _fit(rows: Sequence[_Row], width: int, height: int) -> list[str]:
 
 
 def _wrap(label: str, content: str, width: int, most: int) -> list[str]:
-    """A command stays whole, because people copy it. So does a next step, which says when to run its command."""
+    """Wraps the content of a row into at most ``most`` lines of prose.
+
+    A command stays whole, because people copy it. So does a next step, which says when to run its command.
+    """
     if terminal.measure(content) <= width:
         return [content]
     prose, *command = [content] if label in _QUOTING_ROWS else terminal.split_command(content)

@@ -207,11 +207,13 @@ def _format_cell(value: Any) -> str:
 # -- output that changes while a command runs
 
 _ENTER = "\x1b[?1049h\x1b[?25l\x1b[?7l"
-"""Use the alternate screen, hide the cursor, do not wrap lines."""
+"""The escape sequence that switches to the alternate screen, hides the cursor, and stops the wrapping of lines."""
 _LEAVE = "\x1b[?7h\x1b[?25h\x1b[?1049l"
 _BEGIN_FRAME = "\x1b[?2026h\x1b[H"
+"""The escape sequence that begins a frame of synchronized output, and moves the cursor to the top left."""
 _END_FRAME = "\x1b[J\x1b[?2026l"
-"""Terminals that support synchronized output show a frame only when it is complete."""
+"""The escape sequence that erases the rest of the screen, and ends a frame. Terminals that support synchronized output
+show a frame only when it is complete."""
 _END_LINE = "\x1b[K"
 _CLEAR_LINE = "\r\x1b[K"
 _DEFAULT_COLUMNS = 80
