@@ -18,13 +18,13 @@ from daemon.util import errors
 from daemon.util.parsing.text import to_single_line
 
 OWNER_SECONDS = 5.0
-"""An operator or self-heal writes its content back within this time."""
+"""The time within which an operator or self-heal writes its content back to a ConfigMap."""
 _EVICTION_SECONDS = 5.0
-"""A command repeats an eviction that a budget refuses. Meanwhile, that pod still fails requests."""
+"""How long a command repeats an eviction that a budget refuses. Meanwhile, that pod still fails requests."""
 
 
 async def _read_pod_starts(reverts: RevertClient, canary: Canary, facts: RevertFacts) -> dict[str, datetime.datetime]:
-    """Those of stable, if a release has left content. Empty if they are unknown."""
+    """Reads when each stable pod has started, if a release has left content. Empty if the times are unknown."""
     if canary.configuration.leftover is not None:
         with contextlib.suppress(errors.ExternalError):
             return await reverts.read_pod_starts(facts.stable_workload)
@@ -52,7 +52,7 @@ async def add_to_facts(reverts: RevertClient, canary: Canary, facts: RevertFacts
 
 
 async def name_sharers(reverts: RevertClient, canary: Canary, planned: Restoration) -> Restoration:
-    """A person must know who else gets the earlier content."""
+    """Adds the other workloads that get the earlier content to ``planned``, because a person must know of them."""
     existing = {write.name: write.current for write in planned.writes if write.current.digest != ABSENT}
     if not existing:
         return planned
@@ -64,9 +64,10 @@ async def name_sharers(reverts: RevertClient, canary: Canary, planned: Restorati
 async def restored(
     reverts: RevertClient, canary: Canary, choice: ChosenVersion, *, replaced: Workload
 ) -> AsyncIterator[None]:
-    """Surrounds the write of the pod template. If that is refused, the pods of ``replaced`` get their ConfigMaps back.
+    """Restores the ConfigMaps before the block, which writes the pod template.
 
-    It takes back only its own writes, and none on which the same revert of a colleague or a pipeline relies.
+    If that write is refused, the pods of ``replaced`` get their ConfigMaps back. It takes back only its own writes, and
+    none on which the same revert of a colleague or a pipeline relies.
     """
     written = []
     try:
@@ -106,7 +107,10 @@ async def check_that_it_stays(reverts: RevertClient, canary: Canary, choice: Cho
 
 
 async def replace_stale_pods(reverts: RevertClient, canary: Canary, choice: ChosenVersion) -> ChosenVersion:
-    """Returns what is left to do. If a role or a PodDisruptionBudget forbids it, a restart of all pods still helps."""
+    """Evicts the stable pods that have started with other data, and returns what is left to do.
+
+    If a role or a PodDisruptionBudget forbids an eviction, a restart of all pods still helps.
+    """
     stale_pods = choice.restoration.stale_pods
     for evicted, name in enumerate(stale_pods):
         try:
@@ -117,6 +121,7 @@ async def replace_stale_pods(reverts: RevertClient, canary: Canary, choice: Chos
             why = f"a PodDisruptionBudget or a slow API server has prevented that for {_EVICTION_SECONDS:g} s"
         except errors.ExternalError as error:
             why = to_single_line(str(error))
+
         failure = f"restarted all stable pods, because pod {name} could not be evicted: {why}"
         result = dataclasses.replace(choice.restoration, stale_pods=stale_pods[:evicted], failed_eviction=failure)
         # If the present template belongs to the good version, it may return after the restart.
@@ -132,7 +137,10 @@ async def replace_stale_pods(reverts: RevertClient, canary: Canary, choice: Chos
 
 
 async def verify(reverts: RevertClient, canary: Canary, planned: Restoration) -> Restoration:
-    """What has become of the plan. Drift correction can have written a ConfigMap again before the new pods read it."""
+    """Reads the written ConfigMaps again, and returns what has become of the plan.
+
+    Drift correction can have written a ConfigMap again before the new pods read it.
+    """
     if not planned.writes:
         return planned
     live = await reverts.read_config_maps(canary, [change.name for change in planned.writes])

@@ -25,7 +25,10 @@ class OwnerNotes:
         self._clock = clock
 
     async def after_revert(self, canary: Canary, images: Sequence[str], suspension: str) -> None:
-        """``suspension`` is the result of the attempt to suspend the owner. Empty if there was none."""
+        """Notes in the timeline what a revert needs in Git.
+
+        ``suspension`` is the result of the attempt to suspend the owner. Empty if there was none.
+        """
         owner = await self._of_template(canary)
         parts = [suspension]
         if owner is not None and owner.undo is not Undo.NEVER:

@@ -17,7 +17,8 @@ class RevertClient(Protocol):
     """
 
     async def read(self, canary: Canary) -> RevertState:
-        """Raises NotFound if the canary or its workload does not exist."""
+        """Reads the canary and its workloads from the API server. Raises NotFound if it or its workload does not
+        exist."""
         ...
 
     async def read_history(self, canary: Canary) -> tuple[tuple[PodTemplate, ...], tuple[PodTemplate, ...]]:
@@ -37,7 +38,7 @@ class RevertClient(Protocol):
         ...
 
     async def scale_target(self, canary: Canary, workload: Workload, replicas: int) -> None:
-        """Raises Conflict if the Deployment has changed since ``workload`` was read."""
+        """Scales the canary's Deployment. Raises Conflict if it has changed since ``workload`` was read."""
         ...
 
     async def restore_stable(self, canary: Canary, images: tuple[str, ...]) -> None:
@@ -47,19 +48,23 @@ class RevertClient(Protocol):
     async def read_config_maps(
         self, canary: Canary, names: Iterable[str], *, is_strict: bool = False
     ) -> dict[str, ConfigMap]:
-        """By name, without those that cannot be read. ``is_strict``: an error that can pass raises ExternalError."""
+        """Reads ConfigMaps by name, and leaves out those that cannot be read.
+
+        With ``is_strict``, a temporary error raises ExternalError instead.
+        """
         ...
 
     async def read_copies(self, canary: Canary) -> dict[str, ConfigMap]:
-        """By digest, without those that do not have it."""
+        """Reads the copies of the canary's ConfigMaps, by digest. A copy whose content has another digest is left
+        out."""
         ...
 
     async def find_obstacles(self, canary: Canary, config_maps: Mapping[str, ConfigMap]) -> dict[str, str]:
-        """By name, why the caller must not write one."""
+        """Returns why the caller must not write each ConfigMap, by name."""
         ...
 
     async def write_config_map(self, canary: Canary, change: ConfigWrite) -> bool | None:
-        """True if it has written nothing, because another client has restored that content already."""
+        """Restores a ConfigMap. Returns True without a write if another client has restored that content already."""
         ...
 
     async def read_pod_starts(self, stable: Workload) -> dict[str, datetime.datetime]: ...
@@ -67,5 +72,5 @@ class RevertClient(Protocol):
     async def delete_pod(self, canary: Canary, name: str) -> None: ...
 
     async def list_sharers(self, canary: Canary, config_maps: Mapping[str, ConfigMap]) -> dict[str, list[str]]:
-        """By name, the other workloads that have changed together with each."""
+        """Lists the other workloads that have changed together with each ConfigMap, by its name."""
         ...

@@ -22,12 +22,13 @@ from daemon.util import errors
 _MAX_ATTEMPTS = 6
 _CHECK_SECONDS = 10.0
 _SYNC_SECONDS = 10.0
+"""The longest wait for a sync that has begun. After this time, the sync usually waits only for healthy pods."""
 _POLL_SECONDS = 0.25
-"""The wait for a sync that has begun. After this time, it usually waits only for healthy pods."""
+"""The time between two reads of a GitOps object whose sync has begun."""
 
 
 def name_holder(ref: CanaryRef) -> str:
-    """It has another form than the holders of rollbacks, which end with their records."""
+    """The name under which a revert holds a suspension. It differs from those of rollbacks, which end with records."""
     return f"{ref}:revert"
 
 
@@ -60,17 +61,22 @@ class RevertSuspension:
 
     @contextlib.asynccontextmanager
     async def hold(self, canary: Canary) -> AsyncIterator[str]:
-        """Yields the result of the suspension, if any. The block writes the pod template in any case (invariant 15)."""
+        """Suspends the owner that would undo a revert, and yields the result, if any.
+
+        The block writes the pod template in any case (invariant 15).
+        """
         owner = await self._find_owner(canary) if self.may_suspend(canary.names) else None
         if owner is None or not owner.may_undo:
             yield ""
             return
+
         own_writes: list[GitOpsState] = []
         try:
             result = await self._suspend(canary.ref, owner, own_writes)
         except errors.ExternalError as error:
             result = f"{owner.owner} is not suspended: {error}"
         self._report(result)
+
         try:
             yield result
         except errors.ExternalError:
@@ -80,7 +86,10 @@ class RevertSuspension:
             raise
 
     async def _suspend(self, ref: CanaryRef, owner: FieldOwner, own_writes: list[GitOpsState]) -> str:
-        """Adds each state that it has changed to ``own_writes``, also if it fails afterwards."""
+        """Suspends the owner, and describes the result.
+
+        It adds each state that it has changed to ``own_writes``, also if it fails afterwards.
+        """
         for _ in range(_MAX_ATTEMPTS):
             state = await self._owners.read(owner.owner, owner.target)
             step = policy.plan_suspension(state, owner.owner, name_holder(ref), was_suspended=False)
@@ -95,7 +104,7 @@ class RevertSuspension:
         raise errors.Conflict(f"other clients changed it during each of {_MAX_ATTEMPTS} attempts")
 
     async def _wait_for_sync(self, owner: GitOpsOwner) -> None:
-        """The first pause lets a controller report a sync that it has just begun."""
+        """Waits for the end of a running sync. The first pause lets a controller report one that it has just begun."""
         with contextlib.suppress(errors.ExternalError, TimeoutError):
             async with asyncio.timeout(_SYNC_SECONDS):
                 while True:
@@ -107,7 +116,11 @@ class RevertSuspension:
     async def resume_unless_needed(
         self, canary: Canary, read_revert: Callable[[], Awaitable[Revert | None]] | None, check: Callable[[], None]
     ) -> bool:
-        """Returns whether the owner is still suspended for a revert. ``check`` is called before the write."""
+        """Resumes the owner unless a revert still needs the suspension, and returns whether it is still suspended for
+        one.
+
+        ``check`` is called before the write.
+        """
         owner = await self._find_owner(canary)
         state = await self._owners.read(owner.owner, owner.target) if owner is not None else None
         step = policy.plan_resumption(state, (name_holder(canary.ref),))
@@ -130,7 +143,7 @@ class RevertSuspensionTask(Task):
         self._reverts = reverts
         self._suspension = suspension
         self._settled: dict[CanaryRef, str] = {}
-        """The pod template at which the owner had no suspension."""
+        """For each canary, the hash of the pod template at which its owner had no suspension."""
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)

@@ -34,9 +34,9 @@ from daemon.util.concurrency import conflicts
 REQUESTED_BY = "pullback (promotion.on_alert)"
 
 _STEP_SECONDS = 2.0
-"""Between two steps of the leader task."""
+"""The time between two steps of the leader task."""
 _POLL_SECONDS = 0.5
-"""Between two steps of the command."""
+"""The time between two steps of the command."""
 
 type _Hold = Callable[[Canary], contextlib.AbstractAsyncContextManager[object]]
 """Surrounds the write of the pod template. It can suspend a GitOps object that would undo the write, and yield a
@@ -45,9 +45,9 @@ text about that."""
 
 class Begun(NamedTuple):
     suspension: str
-    """The result of the suspension of its GitOps object. Empty if there was none."""
+    """The result of the suspension of the workload's GitOps object. Empty if there was none."""
     restoration: Restoration
-    """With the pods that the revert has really evicted."""
+    """The revert's restoration, with the pods that it has really evicted."""
 
 
 async def read_facts(
@@ -66,7 +66,7 @@ async def read_facts(
 
 
 class Reverter:
-    """Executes one step for each call. All steps are idempotent."""
+    """Executes a revert, one step for each call. All steps are idempotent."""
 
     def __init__(
         self,
@@ -116,6 +116,7 @@ class Reverter:
             was_deployed=choice.is_deployed,
             replaced_content=choice.replaced_content,
         )
+
         skips_first = policy.skips_analysis_first(state)
         if skips_first:
             await _retry(lambda: self._reverts.skip_analysis(canary, revert.template_hash, revert.at))
@@ -129,7 +130,7 @@ class Reverter:
             raise
 
     async def _take_skip_back(self, before: Canary) -> Canary:
-        """An earlier revert that is still on its way keeps its own."""
+        """Restores the analysis after a failed write. An earlier revert that is still on its way keeps its own skip."""
         if (earlier := before.analysis_skipped) is not None:
             return await self._reverts.skip_analysis(before, earlier.template_hash, earlier.since)
         return await self._reverts.restore_analysis(before)
@@ -174,7 +175,10 @@ class Reverter:
 
 
 def _replacing(choice: ChosenVersion, state: RevertState) -> ChosenVersion:
-    """The bad version is that of ``state``, and not the template that another client makes of it later."""
+    """Fills in the template and the revision that ``choice`` replaces.
+
+    The bad version is that of ``state``, and not the template that another client makes of it later.
+    """
     known_hash = choice.replaced_template_hash
     known_revision = choice.replaced_revision
     return dataclasses.replace(
@@ -276,7 +280,10 @@ class RevertTask(Task):
         return is_named_by_pods or is_known_good(workload, self._store.revisions(canary.ref))
 
     async def _has_good_template(self, canary: Canary) -> bool:
-        """A restored template of a Rollout has another hash than its record. Its ReplicaSet connects the two."""
+        """Whether the workload's pod template is known to be good.
+
+        A restored template of a Rollout has another hash than its record. Its ReplicaSet connects the two.
+        """
         workload = self._store.workload(canary)
         records = self._store.revisions(canary.ref)
         if workload is None or is_known_good(workload, records):

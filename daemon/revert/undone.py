@@ -14,7 +14,7 @@ from daemon.rollback.policy.rollback_records import next_record_name
 from daemon.traffic.controllers.kinds import controller_of
 
 _MAX_AGE = datetime.timedelta(hours=1)
-"""A version that returned earlier is history: the record of its page can have been deleted."""
+"""How long after its return a reverted version causes a page. For an earlier one, the record can have been deleted."""
 
 
 class UndoneRevertTask(Task):
@@ -36,6 +36,7 @@ class UndoneRevertTask(Task):
         if canary is None or found is None:
             return None
         revert, requested_by = found
+
         owner = await self._find_owner(canary)
         now = self._clock.now()
         actor = "a deployment" if owner is None else str(owner.owner)
@@ -53,16 +54,21 @@ class UndoneRevertTask(Task):
             decided_at=now,
             canary_kind=canary.object_kind,
         )
+
         leadership.check()
         await self._store.put_answer(self._rollback_client.create(record))
         return None
 
     def _find_unhandled(self, canary: Canary) -> tuple[Revert, str] | None:
-        """The undone revert, and who requests its record. One record is enough, so a person can release it."""
+        """Finds an undone revert without a record, and who requests that record.
+
+        One record is enough, so a person can release it.
+        """
         workload = self._store.workload(canary) if canary.has_controller else self._store.stable_workload(canary)
         revert = (workload.undone_revert or workload.last_revert) if workload is not None else None
         if workload is None or revert is None or canary.deleting:
             return None
+
         is_analysed = canary.has_controller and canary.phase is CanaryPhase.PROGRESSING
         if workload.undone_revert is None:
             if not (is_analysed and is_canary_again(canary, workload, self._store.revisions(canary.ref))):
@@ -78,5 +84,6 @@ class UndoneRevertTask(Task):
             requested_by = returned_revision.REQUESTED_BY
         else:
             return None
+
         later = (one for one in self._store.records(canary.ref) if one.started_at >= revert.at)
         return None if any(one.requested_by == requested_by for one in later) else (revert, requested_by)

@@ -54,6 +54,7 @@ class KubernetesRevertClient:
         metadata = document["metadata"]
         if version.template_hash(current) != state.workload.template_hash:
             raise errors.Conflict(f"the pod template of {state.workload.name} has changed")
+
         value = deployments.write_revert(revert)
         annotate = PatchOperation("add", json_pointer(deployments.REVERTED), value)
         if not metadata.get("annotations"):
@@ -63,6 +64,7 @@ class KubernetesRevertClient:
         # A client-side apply replaces the lists of a custom resource, so it leaves nothing in a Rollout's containers.
         if resource == DEPLOYMENTS:
             operations += hand_over.plan_last_applied(document, {"spec": {"template": {"spec": restored["spec"]}}})
+
         actor = self._find_actor(canary)
         written = await self._client.patch(
             actor, resource, namespace=metadata["namespace"], name=metadata["name"], operations=operations
@@ -87,6 +89,7 @@ class KubernetesRevertClient:
         _, stable_history = await self.read_history(canary)
         same_images = [template for template in stable_history if template.images == images]
         same_version = [template for template in same_images if template.identity.matches(wanted.identity)]
+
         revert = wanted.revert
         current = document["spec"]["template"]
         has_spec = stable.all_images == images and (stable.has_version_of(wanted) or not same_version)
@@ -99,6 +102,7 @@ class KubernetesRevertClient:
         )
         if has_spec and is_restarted:
             return
+
         if not same_images:
             raise errors.Rejected(f"{name} has no earlier version with {', '.join(images)}")
         template = (same_version or same_images)[-1]
@@ -127,6 +131,7 @@ class KubernetesRevertClient:
         if version.template_hash(source["spec"]["template"]) != seen_template_hash:
             images = ", ".join(str(one.get("image")) for one in source["spec"]["template"]["spec"]["containers"])
             raise errors.Conflict(f"{canary.workload} has another version now, so nothing is changed: {images}")
+
         selected = await pod_selectors.read_selected_labels(self._client, canary, stable, source)
         template = build_stable_template(current, source["spec"]["template"], selected)
         operations = _replace_template(current, template)
@@ -214,7 +219,7 @@ def build_stable_template(
 
 
 def _find_added(before: Any, after: Any, path: str) -> Iterator[str]:
-    """Entries of lists count by their name, as in a server-side apply."""
+    """Yields the paths of the fields that only ``after`` has. List entries count by name, as in a server-side apply."""
     fields = _by_name(after)
     if before is None and (not fields or "name" in fields):
         yield path

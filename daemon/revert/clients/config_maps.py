@@ -30,13 +30,14 @@ _POD_SPECS = {
     PODS: ("spec",),
 }
 _OPTIONAL = frozenset({ROLLOUTS, PODS})
-"""Roles name Rollouts only where they are installed. Pods only add the workloads of operators."""
+"""The kinds that a user need not be able to list. Roles name Rollouts only where they are installed, and pods only add
+the workloads of operators."""
 
 
 async def find_obstacles(
     client: KubernetesClient, actor: Actor, canary: Canary, config_maps: Mapping[str, ConfigMap]
 ) -> dict[str, str]:
-    """Why this actor must not write each of them, by name."""
+    """Returns why this actor must not write each ConfigMap, by name. The text is empty if the actor may."""
     if not actor.is_user:
         return dict.fromkeys(config_maps, _ONLY_PEOPLE)
 
@@ -79,13 +80,13 @@ class Users(NamedTuple):
 
     all: set[str]
     released: set[str]
-    """Those that have changed together with it."""
+    """The workloads that have changed together with the ConfigMap."""
 
 
 async def list_users(
     client: KubernetesClient, canary: Canary, config_maps: Mapping[str, ConfigMap]
 ) -> dict[str, Users]:
-    """By name. Raises Rejected if a kind of workload cannot be listed."""
+    """Lists the other workloads that read each ConfigMap, by its name. Raises Rejected if a kind cannot be listed."""
 
     async def list_objects(resource: Resource) -> list[dict[str, Any]] | None:
         try:
@@ -116,7 +117,7 @@ def _was_released_with(document: Mapping[str, Any], config_map: ConfigMap) -> bo
 
 
 def _name_workload(resource: Resource, document: Mapping[str, Any]) -> str:
-    """Empty for an object that will start no pod, and for one that another listed kind describes."""
+    """Names the workload of an object. Empty if it will start no pod, or if another listed kind describes it."""
     name = f"{resource.kind} {document['metadata']['name']}"
     if resource not in {PODS, REPLICA_SETS}:
         return name
@@ -128,9 +129,13 @@ def _name_workload(resource: Resource, document: Mapping[str, Any]) -> str:
 
 
 async def write(client: KubernetesClient, actor: Actor, workload: Mapping[str, Any], change: ConfigWrite) -> bool:
-    """True if it has the wanted content already. Raises Conflict if it has neither that nor the expected one."""
+    """Writes the wanted content to a ConfigMap, which is created if it was deleted.
+
+    Returns True if it has that content already. Raises Conflict if it has neither that nor the expected one.
+    """
     if not actor.is_user:
         raise errors.Rejected(_ONLY_PEOPLE)
+
     namespace = workload["metadata"]["namespace"]
     try:
         live = ConfigMap(await client.get(CONFIG_MAPS, namespace, change.name))
@@ -140,6 +145,7 @@ async def write(client: KubernetesClient, actor: Actor, workload: Mapping[str, A
         return True
     if live.digest != change.current.digest:
         raise errors.Conflict(f"ConfigMap {change.name} has changed; run the command again")
+
     if live.digest == ABSENT:
         # Helm takes over only an object that has its labels and annotations.
         metadata = {field: at(change.wanted.document, "metadata", field) or {} for field in ("labels", "annotations")}
@@ -163,5 +169,6 @@ async def write(client: KubernetesClient, actor: Actor, workload: Mapping[str, A
             actor, resource=CONFIG_MAPS, namespace=namespace, name=change.name, operations=operations
         )
         appliers = hand_over.find_appliers(live.document, sections[0]) or hand_over.find_appliers(live.document)
+
     await hand_over.to_appliers(client, actor, resource=CONFIG_MAPS, written=written, appliers=appliers)
     return False

@@ -14,10 +14,14 @@ _SUFFIX = "-primary"
 async def copy_config_maps(
     client: KubernetesClient, actor: Actor, canary: Canary, target: Workload, template: PodTemplate
 ) -> None:
-    """Raises Rejected if the pods of ``template`` could get another configuration than those of the target."""
+    """Copies the data of the target's ConfigMaps to those of Flagger's primary.
+
+    Raises Rejected if the pods of ``template`` could get another configuration than those of the target.
+    """
     is_committed = target.revert is not None and target.revert.was_deployed
     if is_committed and any(name.endswith(_SUFFIX) for name in template.config_sources.secrets):
         raise errors.Rejected("only Flagger copies the Secrets, which the commit can have changed")
+
     for name in target.config_sources.config_maps:
         if name + _SUFFIX not in template.config_sources.config_maps:
             continue
@@ -28,6 +32,7 @@ async def copy_config_maps(
             if is_committed:
                 raise errors.Rejected(f"the data of ConfigMap {name} is unknown") from error
             continue
+
         try:
             copy = await client.get(CONFIG_MAPS, canary.workload_namespace, name + _SUFFIX)
         except errors.NotFound as error:

@@ -17,7 +17,7 @@ from daemon.traffic.controllers.revert_steps import Failed, RestoreAnalysis, Rev
 MAX_REVERT_DURATION = datetime.timedelta(minutes=10)
 """If Flagger does not promote the restored version within this time, it analyses revisions again."""
 _READ_TOLERANCE = datetime.timedelta(seconds=2)
-"""The Deployment and the Canary are read at different times. A difference between them counts after this time.
+"""How long the Deployment and the Canary may differ before that counts, because they are read at different times.
 
 It is shorter than the shortest interval of Flagger (10 s). Otherwise Flagger could promote a new version without an
 analysis.
@@ -35,21 +35,22 @@ class ChosenVersion:
     evidence: str
     _: dataclasses.KW_ONLY
     replaced_revision: str | None
+    """The revision that the version replaces. None if that is the present revision."""
     replaced_template_hash: str | None
-    """What the version replaces, if that is not the present revision and template of the workload."""
+    """The hash of the pod template that the version replaces. None if that is the workload's present template."""
     is_deployed: bool = False
-    """People have deployed this template already, so the revert only skips the steps of its release."""
+    """Whether people have deployed this template already, so that the revert only skips the steps of its release."""
     doubt: str = ""
-    """Why only a person may restore it. Empty if the daemon may."""
+    """Why only a person may restore the version. Empty if the daemon may."""
     replaced_content: str = ""
-    """See ``Revert.replaced_content``."""
+    """The content hash of the replaced template; see ``Revert.replaced_content``."""
     restoration: Restoration = NOTHING
     restarts: bool = False
-    """The template can have pods with other content of its ConfigMaps, so it gets the annotation of a restart."""
+    """Whether the template gets the annotation of a restart, because it can have pods with other ConfigMap content."""
     keeps_spec: bool = False
-    """It has the spec of the pods that serve, so only its ConfigMaps can help."""
+    """Whether the version has the spec of the pods that serve, so that only its ConfigMaps can help."""
     is_serving: bool = False
-    """It is the stable version already, so the revert only takes the content of another one away."""
+    """Whether the version is the stable one already, so that the revert only takes the content of another one away."""
 
     @property
     def name(self) -> str:
@@ -75,7 +76,8 @@ def refuse_config_revert(state: RevertState, records: Iterable[CanaryRevision], 
 
 
 def _is_same_template(first: PodTemplate, second: PodTemplate) -> bool:
-    """With each promotion, Flagger writes another ``flagger-id`` to the stable pod template."""
+    """Whether two stable pod templates are equal apart from ``flagger-id``, which Flagger changes with each
+    promotion."""
 
     def read(template: PodTemplate) -> tuple[object, ...]:
         metadata = template.document.get("metadata") or {}
@@ -94,7 +96,7 @@ def skips_analysis_first(state: RevertState) -> bool:
 
 
 def plan_revert(state: RevertState) -> RevertStep:
-    """The next step after the pod template is written."""
+    """The next step of a revert after the pod template is written."""
     if state.workload.revert is None:
         if state.canary.analysis_skipped is not None:
             return RestoreAnalysis()

@@ -26,7 +26,7 @@ _FIRST = "+first"
 
 
 def find(facts: RevertFacts, log: Log, name: str) -> Entry:
-    """``NO_ENTRY`` unless the name stands for one version."""
+    """Finds the version that a name stands for. Returns ``NO_ENTRY`` unless there is exactly one."""
     entry = _find_owner(facts, log, name.removesuffix(_FIRST))
     return entry if _is_meant(facts, log, entry, name) else NO_ENTRY
 
@@ -72,7 +72,7 @@ def _list_templates(facts: RevertFacts, log: Log) -> list[Entry]:
 
 
 def _is_alike(first: Entry, second: Entry) -> bool:
-    """Outside the log, another checksum can stand for other content."""
+    """Whether two entries are the same version. Outside the log, another checksum can stand for other content."""
     return first.is_same(second) and (first.is_logged or first.has_checksums_of(second))
 
 
@@ -89,12 +89,15 @@ def _list_labels(entry: Entry) -> list[str]:
 
 
 def _list_bare_names(entry: Entry) -> set[str]:
-    """What people call it who know nothing of its suffix."""
+    """The names that people use for a version if they know nothing of its suffix."""
     return {*list_bare_images(entry.version.images), *_list_labels(entry)} - {""}
 
 
 def explain(facts: RevertFacts, log: Log, progress: Progress, doubt: str, meant: Sequence[Entry] = ()) -> str:
-    """Each command has a line of its own, so that a person can paste it. The versions in ``meant`` come first."""
+    """Builds the question for a person: the ``doubt``, and a command for each version that they can choose.
+
+    Each command has a line of its own, so that a person can paste it. The versions in ``meant`` come first.
+    """
     ref = facts.canary.ref
     lines = [to_single_line(f"{doubt}; nothing is changed")]
     if progress is Progress.RUNNING:
@@ -112,7 +115,8 @@ def explain(facts: RevertFacts, log: Log, progress: Progress, doubt: str, meant:
 
 
 def _list_choices(facts: RevertFacts, log: Log, progress: Progress, meant: Sequence[Entry]) -> list[Entry]:
-    """The most likely first. A canary that has failed, and was never stable, is none."""
+    """Lists the versions to offer, the most likely first. A canary that has failed, and was never stable, is left
+    out."""
     failed = {record.revision for record in facts.revisions if record.milestones.failed_at}
     failed |= {rollback.revision for rollback in facts.rollbacks_in_force if rollback.timeline.zeroed_at}
     failed_templates = [find_named(facts, revision, log.deployed.template) for revision in failed]
@@ -122,7 +126,7 @@ def _list_choices(facts: RevertFacts, log: Log, progress: Progress, meant: Seque
 
 
 def _is_idle(entry: Entry, facts: RevertFacts, log: Log, progress: Progress) -> bool:
-    """Whether the workload has it already, and a revert could skip no steps for it."""
+    """Whether the workload has this version already, and a revert could skip no steps for it."""
     return entry.equals(log.deployed) and not is_on_its_way(facts, log, progress)
 
 
@@ -132,7 +136,10 @@ def is_on_its_way(facts: RevertFacts, log: Log, progress: Progress) -> bool:
 
 
 def _name_option(facts: RevertFacts, log: Log, choice: Entry) -> str:
-    """A name cannot tell two templates of one version apart, and a number not two contents of one template."""
+    """Returns the option that chooses this version: ``--to`` if it has a clear name, and else ``--to-revision``.
+
+    A name cannot tell two templates of one version apart, and a number not two contents of one template.
+    """
     names = (f"{name}{ending}" for ending in ("", _FIRST) for name in _list_image_names(choice))
     name = next((name for name in names if choice.equals(find(facts, log, name))), "")
     return f"--to {shlex.quote(name)}" if name else f"--to-revision {choice.template.number}"

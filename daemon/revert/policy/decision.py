@@ -22,24 +22,24 @@ _MAX_NAME_LENGTH = 200
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class RollBackCanary:
-    """The new version is not promoted, and stable keeps its version."""
+    """The decision to roll the canary back instead: the new version is not promoted, and stable keeps its version."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ContinueRevert:
-    """An earlier revert has written the pod template."""
+    """The decision to continue an earlier revert, which has written the pod template."""
 
     left: tuple[Left, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class AlreadyUndone:
-    """People have brought the version back themselves."""
+    """The decision that no revert is needed, because people have brought the version back themselves."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Refusal:
-    """Nothing changes. ``problem`` says why, and lists the choices."""
+    """The decision to change nothing. ``problem`` says why, and lists the choices."""
 
     problem: str
 
@@ -48,9 +48,10 @@ type RevertDecision = ChosenVersion | RollBackCanary | ContinueRevert | AlreadyU
 
 
 def decide(facts: RevertFacts, number: int | None = None, *, target: str = "") -> RevertDecision:
-    """``number`` is a revision of the workload, and ``target`` the name of a version. A person wants it in any case.
+    """Decides what a revert does.
 
-    Both together stand for ``--to 4``, which is a revision unless it can be the name of another version.
+    ``number`` is a revision of the workload, and ``target`` the name of a version. A person wants that version in any
+    case. Both together stand for ``--to 4``, which is a revision unless it can be the name of another version.
     """
     log = _log.read(facts)
     revert = _Revert(facts, log, find_progress(facts, log))
@@ -68,7 +69,10 @@ class _Revert:
     # -- the target
 
     def reach_number(self, number: int, name: str) -> RevertDecision:
-        """A template gets a new number when it returns. Its earlier ones count too, so the command can be repeated."""
+        """Decides the revert to a revision number of the workload.
+
+        A template gets a new number when it returns. Its earlier ones count too, so the command can be repeated.
+        """
         facts = self.facts
         log = self.log
         workload = self.facts.state.workload.name
@@ -76,10 +80,12 @@ class _Revert:
         builds = choices.list_builds(facts, log, name)
         if template is None:
             return self._ask(f"{workload} has no earlier revision {number}", *builds)
+
         target = Target(log.find_content(template), "chosen with --to-revision")
         if not choices.is_only_reading(facts, log, target.entry, name):
             doubt = f"{name} names a version of {workload}, but its revision {number} is {target.entry.name}"
             return self._ask(doubt, builds[0], target.entry)
+
         is_other_content = self.progress is Progress.STOPPED and not target.entry.is_same(log.deployed)
         if is_other_content or not target.entry.has_template_of(log.deployed):
             return self._deploy(target)
@@ -122,6 +128,7 @@ class _Revert:
         progress = self.progress
         is_serving = self._is_met(target, log.serving)
         is_deployed = self._is_met(target, log.deployed)
+
         if is_deployed and is_reverting(facts, log, progress):
             return self._continue()
         if is_serving and progress is Progress.RUNNING and not self._is_met(target, log.incoming):
@@ -129,6 +136,7 @@ class _Revert:
         is_released = facts.canary.has_controller and progress.is_under_way
         if is_deployed and is_released and (log.deployed.is_undo or not is_serving):
             return self._check(pairs.skip_steps(facts, log, target))
+
         gets_new_pods = is_deployed and progress.is_under_way
         if is_serving and not gets_new_pods and (restoration := self._take_leftover(log.serving)):
             return restoration
@@ -138,7 +146,7 @@ class _Revert:
         return self._deploy(target, restarts=is_deployed)
 
     def _is_met(self, target: Target, entry: Entry) -> bool:
-        """The commit that brings the target back can have a later stamp."""
+        """Whether ``entry`` is the target's version. The commit that brings the target back can have a later stamp."""
         if entry.is_undo:
             return settings.are_equal(target.entry.version, entry.version, self.facts.configuration.copies)
         return target.entry.is_same(entry)
@@ -147,7 +155,7 @@ class _Revert:
         return self._check(pairs.deploy(self.facts, self.log, target, restarts=restarts))
 
     def _continue(self) -> RevertDecision:
-        """A revert must still be able to end if it has had to leave a ConfigMap."""
+        """Continues a revert that has begun. It must still be able to end if it has had to leave a ConfigMap."""
         choice = pairs.take_leftover(self.facts, self.log, self.log.deployed, is_settled=self._is_settled)
         if choice is None:
             return self._end(ContinueRevert())
@@ -172,7 +180,10 @@ class _Revert:
         )
 
     def _end(self, idle: ContinueRevert | AlreadyUndone) -> RevertDecision:
-        """A command that changes nothing, and waits for nothing, does not succeed while a version that paged serves."""
+        """Returns ``idle``, or a question if a version that has paged serves.
+
+        A command that changes nothing, and waits for nothing, does not succeed while such a version serves.
+        """
         log = self.log
         last = find_last_release(self.facts)
         pages = failures.list_open_pages(self.facts, log) if self._is_settled else []

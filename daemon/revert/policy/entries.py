@@ -14,10 +14,10 @@ _UNKNOWN_TIME = datetime.datetime.min.replace(tzinfo=datetime.UTC)
 @dataclasses.dataclass(frozen=True, slots=True)
 class Entry:
     recorded: RecordedVersion
-    """An inferred one knows no content of ConfigMaps, and no time."""
+    """The version as the log has it. An inferred one knows no content of ConfigMaps, and no time."""
     template: PodTemplate
     is_trusted: bool = True
-    """The log or a record shows it. Only Pullback writes those, while others can write ReplicaSets."""
+    """Whether the log or a record shows the entry. Only Pullback writes those, while others can write ReplicaSets."""
 
     @property
     def version(self) -> Version:
@@ -33,7 +33,7 @@ class Entry:
 
     @property
     def has_returned(self) -> bool:
-        """Whether its own release was an undo, also one that has kept the version."""
+        """Whether the entry's own release was an undo, also one that has kept the version."""
         return self.is_undo or self.recorded.is_restored
 
     @property
@@ -46,7 +46,7 @@ class Entry:
 
     @property
     def is_kept(self) -> bool:
-        """Whether a ReplicaSet has its template, so that a revert can write it."""
+        """Whether a ReplicaSet has the entry's template, so that a revert can write it."""
         return self.template.number > 0
 
     def is_same(self, other: Entry) -> bool:
@@ -59,7 +59,7 @@ class Entry:
         return self.template == other.template
 
     def equals(self, other: Entry) -> bool:
-        """The same version in the same pod template, so that not even a restart or a label differs."""
+        """Whether both are the same version in the same pod template, so that not even a restart or a label differs."""
         return self.is_same(other) and self.has_template_of(other)
 
     def has_checksums_of(self, other: Entry) -> bool:
@@ -76,7 +76,7 @@ def of_template(template: PodTemplate, revision: str = "", *, is_undo: bool = Fa
 
 
 def describe_workload(workload: Workload) -> PodTemplate:
-    """For a comparison. It has no document that a revert could write."""
+    """Describes a workload's pod template for a comparison. The result has no document that a revert could write."""
     return PodTemplate(
         replica_set="",
         number=0,
@@ -88,7 +88,7 @@ def describe_workload(workload: Workload) -> PodTemplate:
 
 
 def describe_dropped(known: PodTemplate | RecordedVersion, images: tuple[str, ...]) -> PodTemplate:
-    """For a comparison with a template that a revert cannot write, or must not choose."""
+    """Describes, only for a comparison, a template that a revert cannot write or must not choose."""
     return PodTemplate(
         replica_set="",
         number=0,
@@ -100,7 +100,7 @@ def describe_dropped(known: PodTemplate | RecordedVersion, images: tuple[str, ..
 
 
 def describe_unknown(*names: str) -> PodTemplate:
-    """Of a version of which only its images or another name are left. It equals no known one."""
+    """Describes a version of which only its images or another name are left. The result equals no known template."""
     return PodTemplate(replica_set="", number=0, template_hash="", images=names, document={})
 
 

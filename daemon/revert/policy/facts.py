@@ -19,9 +19,9 @@ class ConfigFacts:
     deployed: RecordedVersion | None = None
     """The version of the workload that a revert writes."""
     config_maps: Mapping[str, ConfigMap] = frozendict()
-    """By name."""
+    """The live ConfigMaps, by name."""
     copies: Mapping[str, ConfigMap] = frozendict()
-    """By digest."""
+    """The copies of earlier content, by digest."""
     obstacles: Mapping[str, str] = frozendict()
     """Why the caller must not write a ConfigMap, by its name."""
     pod_starts: Mapping[str, datetime.datetime] = frozendict()
@@ -36,14 +36,15 @@ class RevertFacts:
     history: tuple[PodTemplate, ...]
     """The pod templates of the workload that a revert writes, the oldest first."""
     served: tuple[PodTemplate, ...]
-    """Those of the stable Deployment, which were all stable once. A Rollout has no such Deployment."""
+    """The pod templates of the stable Deployment, which were all stable once. A Rollout has no such Deployment."""
     revisions: tuple[CanaryRevision, ...]
     rollbacks: tuple[Rollback, ...] = ()
     is_way_back: bool = False
-    """See ``Canary.is_way_back``, which a live read does not set."""
+    """The value of ``Canary.is_way_back``, which a live read does not set."""
     weight: float | None = None
+    """The canary's weight. It counts only without a controller, where a revert writes the stable Deployment."""
     canary_workload: Workload | None = None
-    """These two count only without a controller, where a revert writes the stable Deployment."""
+    """The canary's own workload. It counts only without a controller, where a revert writes the stable Deployment."""
     configuration: ConfigFacts = dataclasses.field(default_factory=ConfigFacts, kw_only=True)
 
     @property

@@ -14,18 +14,18 @@ from daemon.revert.policy.progress import find_last_release
 
 
 def list_pages(facts: RevertFacts, log: Log, entry: Entry) -> list[Rollback]:
-    """The recent ones about this version. It can have served under several revisions."""
+    """Lists the recent pages about this version, which can have served under several revisions."""
     return _select_about(_list_recent_pages(facts), log, entry)
 
 
 def list_open_pages(facts: RevertFacts, log: Log) -> list[Rollback]:
-    """Those about the version that serves, if nothing shows that it has recovered."""
+    """Lists the pages about the version that serves, if nothing shows that it has recovered."""
     pages = list_pages(facts, log, log.serving)
     return [page for page in pages if facts.canary.noted_alerts or not bake_failures.find_end(page, facts.revisions)]
 
 
 def _list_recent_pages(facts: RevertFacts) -> list[Rollback]:
-    """Those after a promotion, since shortly before the last release."""
+    """Lists the pages that have followed a promotion, since shortly before the last release."""
     last = find_last_release(facts)
     began_at = last.started_at if last is not None else None
     pages = filter(bake_failures.is_page_after_promotion, facts.rollbacks_in_force)
@@ -37,7 +37,10 @@ def _select_about(pages: Iterable[Rollback], log: Log, entry: Entry) -> list[Rol
 
 
 def _find_paged(page: Rollback, log: Log) -> Entry:
-    """The log knows what served at the time of a page. For an inferred entry, only the controller's name tells."""
+    """Finds the version that a page is about.
+
+    The log knows what served at the time of a page. For an inferred entry, only the controller's name tells.
+    """
     begun = [entry for entry in (log.serving, *log.earlier) if entry.recorded.recorded_at <= page.started_at]
     return next((entry for entry in begun if entry.is_logged or entry.recorded.revision == page.revision), NO_ENTRY)
 

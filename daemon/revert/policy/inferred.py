@@ -28,9 +28,9 @@ from daemon.revert.policy.facts import RevertFacts
 
 class Past(NamedTuple):
     entries: list[Entry]
-    """The first one serves."""
+    """The versions that stable has run, the newest first. The first one serves."""
     predecessor: Entry
-    """The last one with another pod template. Unlike the log, this also shows a restart or a new label."""
+    """The last entry with another pod template. Unlike the log, this also shows a restart or a new label."""
     serving_revision: str
 
 
@@ -48,7 +48,10 @@ def read_past(facts: RevertFacts, deployed: PodTemplate) -> Past:
 
 
 def find_deployed(facts: RevertFacts) -> PodTemplate:
-    """A ReplicaSet has the defaults of the API in its template, and a Rollout has none. Its revision connects them."""
+    """Finds the pod template that the workload has, if possible as its ReplicaSet has it.
+
+    A ReplicaSet has the defaults of the API in its template, and a Rollout has none. Its revision connects them.
+    """
     workload = facts.state.workload
     same = (template for template in reversed(facts.history) if template.template_hash == workload.template_hash)
     named = (template for template in facts.history if template.revision == facts.canary.revision != "")
@@ -64,7 +67,7 @@ def find_named(facts: RevertFacts, revision: str, deployed: PodTemplate) -> PodT
 
 
 def _merge(better: Sequence[Entry], other: Sequence[Entry], serving: Entry) -> list[Entry]:
-    """``better``, with the pod specs that only ``other`` has. A revert must not pass over one of those."""
+    """Returns ``better`` plus the pod specs that only ``other`` has. A revert must not pass over one of those."""
     # A source can be behind the cluster, so both begin with the spec that serves.
     (_, *head), *better_runs = _group_by_spec([serving, *better])
     _, *other_runs = _group_by_spec([serving, *other])
@@ -91,7 +94,7 @@ def _group_by_spec(entries: Sequence[Entry]) -> list[list[Entry]]:
 
 
 def _add_template(facts: RevertFacts, recorded: RecordedVersion, serving: PodTemplate) -> Entry:
-    """If no ReplicaSet has its own template, another one of that version is as good."""
+    """Gives a logged version its pod template. If no ReplicaSet has its own, another one of that version is as good."""
 
     def rank(template: PodTemplate) -> tuple[bool, ...]:
         is_own = template.template_hash == recorded.template_hash or template.revision == recorded.revision
@@ -103,7 +106,7 @@ def _add_template(facts: RevertFacts, recorded: RecordedVersion, serving: PodTem
 
 
 def _list_recorded(facts: RevertFacts, deployed: PodTemplate) -> list[Entry]:
-    """The first one serves."""
+    """Lists the stable versions that the records show, the newest first. The first one serves."""
     if not facts.canary.has_controller:
         return [_describe_stable_deployment(facts, deployed)]
     images = {record.revision: record.images for record in facts.revisions}
@@ -122,7 +125,10 @@ def _list_recorded(facts: RevertFacts, deployed: PodTemplate) -> list[Entry]:
 
 
 def _describe_stable_deployment(facts: RevertFacts, deployed: PodTemplate) -> Entry:
-    """Without a controller, the records have the templates of the canary. Only their images lead to stable."""
+    """Describes the version of the stable Deployment of a canary without a controller.
+
+    Its records have the templates of the canary. Only their images lead to stable.
+    """
     promoted = newest(record for record in facts.revisions if record.promoted_at is not None)
     if promoted is None:
         return of_template(deployed)
@@ -140,7 +146,10 @@ def _list_served(facts: RevertFacts) -> list[Entry]:
 
 
 def _find_original(facts: RevertFacts, stable: PodTemplate) -> PodTemplate:
-    """Flagger's primary has a copy of the template, with other labels. Other clients can change that copy further."""
+    """Finds the template in the workload's history from which a stable template comes.
+
+    Flagger's primary has a copy of the template, with other labels. Other clients can change that copy further.
+    """
     if stable in facts.history:
         return stable
     same_images = [template for template in facts.history if template.identity.has_images_of(stable.identity)]
@@ -153,6 +162,7 @@ def _find_original(facts: RevertFacts, stable: PodTemplate) -> PodTemplate:
         for template in same_images
         if template.template_hash not in unpromoted and not _is_created_later(template, stable)
     ]
+
     candidates = same_content or same_version or possible_originals
     if len({template.version for template in candidates}) == 1:
         return candidates[-1]
@@ -164,7 +174,7 @@ def _is_created_later(template: PodTemplate, other: PodTemplate | CanaryRevision
 
 
 def _list_older(facts: RevertFacts, oldest: Entry) -> list[Entry]:
-    """Templates from before all sources. A return to one of them is an undo, but they can have failed as canaries."""
+    """Lists the templates from before all sources. A return to one is an undo, but they can have failed as canaries."""
     # If the history had dropped the oldest one before it returned, its number shows no order. The records have a time.
     if any(_is_created_later(oldest.template, record) for record in facts.revisions):
         return []

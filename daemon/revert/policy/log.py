@@ -17,22 +17,23 @@ from daemon.revert.stable_log.policy.updates import HistoryUpdate
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Log:
-    """``NO_ENTRY`` stands for a version that does not exist, or that nothing shows."""
+    """The versions that matter for a revert. ``NO_ENTRY`` stands for one that does not exist, or that nothing shows."""
 
     serving: Entry
     """What the stable pods run, or begin to run in a promotion."""
     serving_revision: str
-    """The name under which it was last released. Empty if that is unknown."""
+    """The name under which ``serving`` was last released. Empty if that is unknown."""
     earlier: Sequence[Entry]
-    """All that they have run before, the newest first."""
+    """All versions that the stable pods have run before, the newest first."""
     way_back: Sequence[Entry]
-    """See ``Lineage.way_back``. It also lacks the versions that a revert has replaced."""
+    """The last good version and those before it, as in ``Lineage.way_back``, without those that a revert has
+    replaced."""
     undone: Entry
     """The version from which people have returned to ``serving``."""
     renewed: Entry
     """The earlier template of ``serving``, if its last release has changed no known part of the version."""
     deployed: Entry
-    """What the workload has that a revert writes."""
+    """The version of the workload that a revert writes."""
     incoming: Entry
     """What the pods of the canary run, or are about to run."""
 
@@ -51,11 +52,14 @@ class Log:
 
     @property
     def has_returned(self) -> bool:
-        """Also true if people have only taken away what an unpromoted release had left, or unknown content."""
+        """Whether ``serving`` is the result of an undo.
+
+        It is also true if people have only taken away what an unpromoted release had left, or unknown content.
+        """
         return self.is_undo or self.serving.has_returned
 
     def find_content(self, template: PodTemplate) -> Entry:
-        """A template stands for the last content with which it was stable."""
+        """Returns the entry of a template, which stands for the last content with which the template was stable."""
         stable = [entry for entry in (self.serving, *self.earlier) if have_same_checksums(entry.template, template)]
         own = min(stable, key=lambda entry: entry.template != template, default=of_template(template))
         return of_log(own.recorded, template)
@@ -83,7 +87,10 @@ def read(facts: RevertFacts) -> Log:
 
 
 def _list_reverted(facts: RevertFacts, stack: Sequence[Entry]) -> list[Entry]:
-    """A reverted version can still precede the next release, if a deployment tool has undone the revert."""
+    """Lists the entries of ``stack`` that a revert has replaced.
+
+    A reverted version can still precede the next release, if a deployment tool has undone the revert.
+    """
     # Flagger's releases of one template share a record, which is about the last of them.
     last_by_revision = {entry.recorded.revision: entry for entry in reversed(stack)}
     reverted = {record.revision for record in facts.revisions if record.phase is RevisionPhase.REVERTED}
@@ -91,7 +98,7 @@ def _list_reverted(facts: RevertFacts, stack: Sequence[Entry]) -> list[Entry]:
 
 
 def _describe(template: PodTemplate, recorded: RecordedVersion | None, *, is_undo: bool = False) -> Entry:
-    """``is_undo`` counts only if the log does not have this template."""
+    """Builds the entry of a template. ``is_undo`` counts only if the log does not have this template."""
     if recorded is not None and recorded.version.has_spec_of(template.identity):
         return of_log(recorded, template)
     return of_template(template, is_undo=is_undo)
@@ -106,9 +113,13 @@ def _describe_canary(facts: RevertFacts) -> Entry:
 def catch_up(
     facts: RevertFacts, history: ConfigHistory, config_maps: Mapping[str, ConfigMap], copies: Mapping[str, ConfigMap]
 ) -> ConfigFacts:
-    """The leader can be a moment behind, or away. So a revert applies the same update to what it has just read."""
+    """Brings the stored history up to date with what a revert has just read.
+
+    The leader can be a moment behind, or away. So a revert applies the same update as the leader.
+    """
     if not history.versions:
         return ConfigFacts(config_maps=config_maps)
+
     canary = dataclasses.replace(facts.canary, is_way_back=facts.is_way_back)
     state = facts.state
     if canary.has_controller:
@@ -117,6 +128,7 @@ def catch_up(
     else:
         workload = facts.canary_workload or state.workload
         stable = state.workload
+
     # Only the leader lets time pass, because the clock of a laptop can be wrong.
     now = max(recorded.recorded_at for recorded in history.versions)
     observed = Observation(
@@ -128,6 +140,7 @@ def catch_up(
         config_maps=config_maps,
         copies=copies,
     )
+
     update = HistoryUpdate(history, observed)
     update.run()
     deployed = update.find_deployed()

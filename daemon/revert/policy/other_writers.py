@@ -13,7 +13,8 @@ from daemon.revert.policy import ChosenVersion
 
 
 def was_written(earlier: Workload, latest: Workload) -> bool:
-    """A revert that keeps the pod template writes only its annotation."""
+    """Whether the workload has another template or revert. A revert that keeps the template writes only its
+    annotation."""
     return (latest.template_hash, latest.last_revert) != (earlier.template_hash, earlier.last_revert)
 
 

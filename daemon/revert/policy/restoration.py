@@ -36,7 +36,8 @@ class Left(NamedTuple):
     name: str
     why: str
     is_suspect: bool = True
-    """Something shows that the release has changed it. So the revert does not bring the whole version back."""
+    """Whether something shows that the release has changed the object, so that the revert does not bring the whole
+    version back."""
 
     @override
     def __str__(self) -> str:
@@ -52,7 +53,7 @@ class Restoration:
     stale_pods: tuple[str, ...] = ()
     """The few stable pods that have started with other data. The revert deletes them in place of a restart."""
     failed_eviction: str = dataclasses.field(default="", kw_only=True)
-    """Tells a person why all pods restart instead. ``stale_pods`` are then those that were evicted before."""
+    """Tells a person why all pods restart instead of a few. ``stale_pods`` are then those that were evicted before."""
 
     @property
     def suspects(self) -> list[Left]:
@@ -71,7 +72,7 @@ NOTHING = Restoration()
 
 
 def plan(facts: RevertFacts, wanted: PodTemplate, replaced: PodTemplate | None) -> Restoration:
-    """``wanted`` is the version to bring back, in place of ``replaced``."""
+    """Plans which ConfigMaps a revert restores. ``wanted`` is the version to bring back, in place of ``replaced``."""
     has_hint = replaced is not None and _has_other_checksum(facts, wanted, replaced)
     steps = [_plan_config_map(facts, wanted, name, has_hint=has_hint) for name in wanted.config_sources.config_maps]
     writes = tuple(step for step in steps if isinstance(step, ConfigWrite))
@@ -96,6 +97,7 @@ def _plan_config_map(
     digest = wanted.identity.config_maps.get(name, UNKNOWN)
     if digest == UNKNOWN:
         return Left(label, "Pullback does not know its earlier data", has_hint)
+
     released = {change.after for change in _list_later_changes(facts, wanted) if change.name == name}
     if current is None:
         return Left(label, "you may not get it, or it could not be read") if released else None
@@ -104,10 +106,12 @@ def _plan_config_map(
         return Left(label, "it has changed between releases", is_suspect=False) if has_drifted else None
     if current.digest != ABSENT and not released:
         return Left(label, "it has changed between releases", is_suspect=False)
+
     if digest == ABSENT:
         return Left(label, "it did not exist before, and a revert deletes nothing")
     if digest not in known.copies:
         return Left(label, "its copy is missing, altered or unreadable")
+
     is_committed = current.digest not in {ABSENT, *released}
     if is_committed and settings.list_lines(current) == settings.list_lines(known.copies[digest]):
         return None  # the team has brought the content back, with a later stamp
@@ -118,7 +122,7 @@ def _plan_config_map(
 
 
 def _list_later_changes(facts: RevertFacts, wanted: PodTemplate) -> list[ConfigChange]:
-    """Those of the releases after the wanted version."""
+    """Lists the changes of ConfigMaps by the releases after the wanted version."""
     known = facts.configuration
     pairs = itertools.pairwise(known.history.stable)
     later = list(itertools.takewhile(lambda pair: not pair[0].version.matches(wanted.identity), pairs))
@@ -143,7 +147,10 @@ def _find_obstacle(facts: RevertFacts, name: str, current: ConfigMap, released: 
 
 
 def _list_secrets(facts: RevertFacts, wanted: PodTemplate, replaced: PodTemplate | None) -> Iterator[Left]:
-    """Only Flagger's digest shows that one of them has changed, and not which one."""
+    """Yields a note about the version's Secrets, which a revert leaves as they are.
+
+    Only Flagger's digest shows that one of them has changed, and not which one.
+    """
     names = wanted.config_sources.secrets
     if not names:
         return

@@ -20,7 +20,8 @@ from daemon.util.parsing import formats, json_reader
 from daemon.util.parsing.lenient import at, mapping, sequence, string_map
 
 _ORIGINAL = "pullback.dev/original"
-"""On a copy: the labels and annotations of the original. As its own, they would make a deployment tool prune it."""
+"""The annotation of a copy that holds the labels and annotations of the original. As the copy's own, they would make a
+deployment tool prune it."""
 _MAX_CONFIG_MAPS = 64
 _MAX_PODS = 500
 _TIMEOUT_SECONDS = 3.0
@@ -33,7 +34,10 @@ class KubernetesConfigClient:
         self._client = client
 
     async def read(self, namespace: str, names: Iterable[str], *, is_strict: bool = False) -> dict[str, ConfigMap]:
-        """Leaves out those that cannot be read. ``is_strict``: an error that can pass raises ExternalError instead."""
+        """Reads ConfigMaps by name, and leaves out those that cannot be read.
+
+        With ``is_strict``, a temporary error raises ExternalError instead.
+        """
         wanted = list(dict.fromkeys(names))[:_MAX_CONFIG_MAPS]
         found = await asyncio.gather(*(self._read_one(namespace, name, is_strict=is_strict) for name in wanted))
         return {name: config_map for name, config_map in zip(wanted, found, strict=True) if config_map is not None}
@@ -104,7 +108,10 @@ def _as_original(copy: ConfigMap) -> ConfigMap:
 
 
 def _is_serving_replica(pod: Mapping[str, Any], stable: Workload) -> bool:
-    """The selector of stable can also select the pods of the canary, or those of a Job."""
+    """Whether a pod belongs to stable, and is neither failed nor being deleted.
+
+    The selector of stable can also select the pods of the canary, or those of a Job.
+    """
     template_hash = at(pod, "metadata", "labels", "pod-template-hash")
     owners = {at(owner, "name") for owner in sequence(at(pod, "metadata", "ownerReferences"))}
     is_own = owners <= {stable.name, f"{stable.name}-{template_hash}"}
@@ -112,7 +119,7 @@ def _is_serving_replica(pod: Mapping[str, Any], stable: Workload) -> bool:
 
 
 def _find_start(pod: Mapping[str, Any]) -> datetime.datetime | None:
-    """A container reads its variables again with each restart."""
+    """When the pod has last started a container. A container reads its variables again with each restart."""
     containers = sequence(at(pod, "status", "containerStatuses"))
     starts = (formats.parse_time(at(container, "state", "running", "startedAt")) for container in containers)
     return max(filter(None, starts), default=formats.parse_time(at(pod, "metadata", "creationTimestamp")))

@@ -26,18 +26,19 @@ from daemon.traffic.controllers.kinds import controller_of
 from daemon.util import errors
 
 _READ_INTERVAL = datetime.timedelta(minutes=1)
-"""Pullback watches no ConfigMaps. A release or a rollback causes a read at once."""
+"""The time between two reads of the ConfigMaps, which Pullback does not watch. A release or a rollback causes one at
+once."""
 _LEFTOVER_INTERVAL = datetime.timedelta(seconds=5)
 _NAME_DIGITS = 10
 
 
 class ConfigClient(Protocol):
     async def read(self, namespace: str, names: Iterable[str]) -> dict[str, ConfigMap]:
-        """By name, without those that are too large or cannot be read."""
+        """Reads ConfigMaps by name, and leaves out those that are too large or cannot be read."""
         ...
 
     async def read_copies(self, namespace: str, names: Mapping[str, str]) -> dict[str, ConfigMap]:
-        """By digest, as ``names`` is. Without those that do not have their digest."""
+        """Reads the copies that ``names`` has by digest. A copy whose content has another digest is left out."""
         ...
 
     async def keep(self, owner: CanaryRevision, name: str, original: ConfigMap) -> None: ...
@@ -48,7 +49,7 @@ class ConfigClient(Protocol):
 
 
 class _LastRead(NamedTuple):
-    """A new leader lacks it, and reads at once."""
+    """What the leader remembers of its last read for a canary. A new leader lacks it, and reads at once."""
 
     state: tuple[object, ...]
     next_at: datetime.datetime
@@ -73,7 +74,10 @@ class ConfigurationTask(Task):
         return canary is not None and self._may_keep(canary)
 
     def _may_keep(self, canary: Canary) -> bool:
-        """People who may read the namespace of the record may not read the ConfigMaps of another one (invariant 11)."""
+        """Whether Pullback may keep the history of a canary: it is protected, and its workload is in its namespace.
+
+        People who may read the namespace of the record may not read the ConfigMaps of another one (invariant 11).
+        """
         return canary.workload_namespace == canary.ref.namespace and self._is_protected(canary)
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
@@ -84,6 +88,7 @@ class ConfigurationTask(Task):
         if not self._may_keep(canary):
             await self._delete(self._store.configuration_records(ref), leadership)  # they would become outdated
             return None
+
         observed = self._observe(canary)
         if observed is None:
             return None
@@ -94,6 +99,7 @@ class ConfigurationTask(Task):
             update.run()
             await self._store_update(update, leadership)
             last = _LastRead(state, observed.now + _choose_interval(update), templates)
+
         self._last_reads[ref] = last
         return (last.next_at - observed.now).total_seconds()
 
@@ -109,7 +115,8 @@ class ConfigurationTask(Task):
         )
 
     async def _read_template(self, canary: Canary, known: Sequence[PodTemplate]) -> Sequence[PodTemplate]:
-        """That of a Rollout's revision. One read is enough, because a ReplicaSet keeps its template."""
+        """Reads the pod template of a Rollout's revision. One read is enough, because a ReplicaSet keeps its
+        template."""
         if controller_of(canary).traits.revision_label and all(old.revision != canary.revision for old in known):
             known = await self._client.list_templates(canary)
         return [template for template in known if template.revision == canary.revision]
@@ -143,7 +150,10 @@ class ConfigurationTask(Task):
         )
 
     async def _store_update(self, update: HistoryUpdate, leadership: Leadership) -> None:
-        """The digests come first, because a page needs them, and a quota can refuse the copies."""
+        """Stores the history and the missing copies, and deletes the records that are no longer needed.
+
+        The digests come first, because a page needs them, and a quota can refuse the copies.
+        """
         canary = update.observed.canary
         needed = update.history.digests
         copies = {digest: name for digest, name in update.history.copies.items() if digest in needed}
@@ -166,6 +176,7 @@ class ConfigurationTask(Task):
                 raise
             copies = copies | {digest: name}
             record = await self._write(record, update, copies, leadership)
+
         older = (old for old in self._store.configuration_records(canary.ref) if old.generation < record.generation)
         await self._delete([old for old in older if not _owns_copy(old, copies)], leadership)
 
@@ -188,7 +199,7 @@ class ConfigurationTask(Task):
         return await self._store.put_answer(self._revision_client.update_status(record, after))
 
     def _list_other_workloads(self, canary: Canary) -> list[Workload]:
-        """The Deployments and Rollouts of its namespace."""
+        """Lists the other Deployments and Rollouts of the canary's namespace."""
         namespace = canary.workload_namespace
         own = {canary.workload, canary.stable_workload}
         rollouts = (other.own_workload for other in self._store.canaries() if other.ref.namespace == namespace)
@@ -203,7 +214,7 @@ class ConfigurationTask(Task):
 
 
 def _summarize(observed: Observation) -> tuple[object, ...]:
-    """A change of one of these needs a read. A new weight or verdict does not."""
+    """The parts of an observation whose change needs a read. A new weight or verdict is not among them."""
     canary = observed.canary
     stable = observed.stable
     templates = observed.workload.template_hash, stable.template_hash if stable is not None else ""

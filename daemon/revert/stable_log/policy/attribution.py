@@ -12,9 +12,11 @@ from daemon.revert.stable_log.policy.content import ConfigMap, Write
 from daemon.revert.stable_log.policy.observation import Observation
 
 SAME_TOOL = datetime.timedelta(minutes=2)
-"""One deployment can wait between its ConfigMaps and its workloads, for example for a migration."""
+"""How far apart one tool can write the ConfigMaps and the workloads of a release. It can wait between them, for example
+for a migration."""
 _OTHER_TOOL = datetime.timedelta(seconds=3)
-"""A controller that restarts pods for a new ConfigMap, or the next command of a script, follows within this time."""
+"""How far apart different tools can write a ConfigMap and a workload of one release. A controller that restarts pods
+for a new ConfigMap, or the next command of a script, follows within this time."""
 
 
 def find_before(
@@ -39,13 +41,17 @@ def find_before(
 
 
 def _find_first_write(live: ConfigMap, key: str) -> Write | None:
-    """An apply of an equal value shares the key with the client that has really changed it."""
+    """Finds the earliest write that owns a key. An apply of an equal value shares it with the client that changed
+    it."""
     owners = (write for write in live.writes if key in write.keys)
     return min(owners, key=lambda write: write.at, default=live.find_write(()))
 
 
 def _is_of_other_release(name: str, digest: str, workload: Workload, history: ConfigHistory) -> bool:
-    """A stopped release leaves its content to the next one, and an undo brings earlier content back."""
+    """Whether this content of a ConfigMap has come with another release.
+
+    A stopped release leaves its content to the next one, and an undo brings earlier content back.
+    """
     unpromoted = (*history.left_changes, *(history.candidate.changes if history.candidate is not None else ()))
     is_left = any((change.name, change.after) == (name, digest) for change in unpromoted)
     same_spec = (recorded.version for recorded in history.stable if recorded.version.has_spec_of(workload.identity))
@@ -61,5 +67,5 @@ def _is_with_template(write: Write | None, workload: Workload, window: datetime.
 
 
 def _name_tool(manager: str) -> str:
-    """kubectl has one manager for each of its commands."""
+    """The tool behind a field manager. kubectl has one manager for each of its commands."""
     return "kubectl" if manager.startswith("kubectl") else manager

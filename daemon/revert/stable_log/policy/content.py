@@ -14,7 +14,7 @@ from daemon.util.parsing.lenient import at, mapping, sequence, string_map, text
 
 SECTIONS = ("data", "binaryData")
 MAX_BYTES = 256 * 1024
-"""Of a ConfigMap that gets a copy. It is also the limit of `kubectl apply`."""
+"""The size limit of a ConfigMap that gets a copy. It is also the limit of ``kubectl apply``."""
 
 
 class Write(NamedTuple):
@@ -28,7 +28,7 @@ class Write(NamedTuple):
 @dataclasses.dataclass(frozen=True)
 class ConfigMap:
     document: Mapping[str, Any] = dataclasses.field(repr=False)
-    """Empty if it does not exist."""
+    """The ConfigMap as JSON. Empty if it does not exist."""
 
     @functools.cached_property
     def content(self) -> dict[str, dict[str, str]]:
@@ -64,7 +64,7 @@ class ConfigMap:
         return sorted({key for pairs in differences for key, _ in pairs})
 
     def take_keys(self, keys: Collection[str], other: ConfigMap) -> ConfigMap:
-        """This ConfigMap, with these keys as the ``other`` one has them."""
+        """Returns this ConfigMap with these keys as the ``other`` one has them."""
         sections = {}
         for section in SECTIONS:
             kept = {key: value for key, value in self.content[section].items() if key not in keys}

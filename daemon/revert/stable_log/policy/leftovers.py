@@ -11,7 +11,8 @@ from daemon.model.version import ABSENT
 from daemon.revert.stable_log.policy.observation import Observation
 
 ACCEPTED_AFTER = datetime.timedelta(days=1)
-"""A team that has undone the rest of the release, and keeps the content for so long, wants it."""
+"""How long a leftover lasts. A team that has undone the rest of the release, and keeps the content this long, wants
+it."""
 _MAX_PODS = 100
 
 
@@ -28,7 +29,10 @@ def add(history: ConfigHistory, changes: Sequence[ConfigChange], now: datetime.d
 
 
 def after_promotion(leftover: Leftover | None, promoted: RecordedVersion, observed: Observation) -> Leftover | None:
-    """A promotion replaces all stable pods. Only content that does not belong to the new version is still left."""
+    """Returns what remains of a leftover after a promotion.
+
+    A promotion replaces all stable pods. Only content that does not belong to the new version is still left.
+    """
 
     def stays(change: ConfigChange) -> bool:
         live = observed.config_maps.get(change.name)
@@ -55,6 +59,7 @@ def follow(leftover: Leftover, observed: Observation) -> Leftover | None:
         return replace(leftover, replaced_at=replaced_at)
     if all(change.after == ABSENT for change in leftover.changes):
         return leftover if replaced_at is None else None  # a pod waits for a deleted ConfigMap, and then starts
+
     written_at = min(change.written_at for change in leftover.changes)
     pods = sorted(
         name

@@ -19,13 +19,13 @@ class Observation:
     now: datetime.datetime
     canary: Canary
     workload: Workload
-    """That of the canary's pods."""
+    """The workload of the canary's pods."""
     stable: Workload | None
     is_rolled_back: bool = False
     config_maps: Mapping[str, ConfigMap] = frozendict()
-    """By name. Those that could not be read are missing."""
+    """The live ConfigMaps, by name. Those that could not be read are missing."""
     copies: Mapping[str, ConfigMap] = frozendict()
-    """By digest."""
+    """The copies of earlier content, by digest."""
     pod_starts: Mapping[str, datetime.datetime] | None = None
     """When each stable pod has last started a container. None if the pods were not read."""
 
@@ -43,7 +43,7 @@ class Observation:
 
     @property
     def stable_release(self) -> str:
-        """See ``RecordedVersion.release``. Empty during a release of a controller."""
+        """The release that stable runs, as in ``RecordedVersion.release``. Empty during a release of a controller."""
         if not self.canary.has_controller:
             return self.stable.template_hash if self.stable is not None else ""
         return self.canary.release if self.canary.phase in _PROMOTED else ""
@@ -62,12 +62,16 @@ class Observation:
         return workload if len(checksums) == 1 and not is_new_version(workload, primary) else None
 
     def is_shared(self, name: str) -> bool:
-        """Flagger gives the stable pods their own copy of each ConfigMap that it tracks."""
+        """Whether stable reads this very ConfigMap. Flagger gives the stable pods their own copy of each that it
+        tracks."""
         return f"configmap/{name}" not in self.canary.tracked_configs
 
 
 def as_replica_set_has_it(workload: Workload, canary: Canary, templates: Sequence[PodTemplate]) -> Workload:
-    """A Rollout can spell one template with or without the defaults of the API. Its ReplicaSet always has them."""
+    """Returns the workload with the pod template as the ReplicaSet of the canary's revision has it.
+
+    A Rollout can spell one template with or without the defaults of the API. Its ReplicaSet always has them.
+    """
     template = next((template for template in templates if template.revision == canary.revision != ""), None)
     if template is None:
         return workload

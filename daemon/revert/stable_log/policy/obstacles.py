@@ -15,7 +15,10 @@ from daemon.revert.stable_log.policy.content import ConfigMap
 
 
 def was_released_with(workload: Workload, written_at: datetime.datetime) -> bool:
-    """Also true if a revert has changed it since. A new workload has never had the earlier content."""
+    """Whether a workload has changed together with a ConfigMap, or a revert has changed it since.
+
+    A new workload does not count, because it has never had the earlier content.
+    """
     if workload.last_revert is not None and workload.last_revert.at >= written_at:
         return True
     changed_at = workload.template_changed_at
@@ -27,7 +30,10 @@ def describe_users(names: Iterable[str]) -> str:
 
 
 def find(history: ConfigHistory, config_maps: Mapping[str, ConfigMap], others: Sequence[Workload]) -> dict[str, str]:
-    """By name, for the ConfigMaps that have the content of a release. ``others`` belong to other services."""
+    """Finds what keeps a revert from restoring each ConfigMap that has the content of a release, by name.
+
+    ``others`` are the workloads of other services.
+    """
     found = {}
     for change in reversed(list(history.list_changes())):  # the newest change decides
         live = config_maps.get(change.name)

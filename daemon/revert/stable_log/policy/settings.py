@@ -15,14 +15,15 @@ _SUBJECT = "build|built|commit|deploy|deployed|release|revision|sha|timestamp|ve
 _DETAIL = "at|date|hash|id|number|revision|sha|time|timestamp|version"
 _STAMP = re.compile(rf"({_OWNER})?[._-]?({_SUBJECT})[._-]?({_DETAIL})?", re.IGNORECASE)
 _STAMP_LINE = re.compile(rf"{_STAMP.pattern} ?[:=] ?\S+", re.IGNORECASE)
-"""Only at the top level of a file. In a nested line, `version` is more likely that of a dependency."""
+"""Matches a stamp only at the top level of a file. In a nested line, ``version`` is more likely that of a
+dependency."""
 
 type _Settings = list[tuple[str, str]]
-"""Each line, with its key."""
+"""The lines of ConfigMaps, each with its key."""
 
 
 def are_equal(first: Version, second: Version, contents: Mapping[str, ConfigMap]) -> bool:
-    """Whether at most their stamps differ. ``contents`` are by digest."""
+    """Whether two versions differ at most in their stamps. ``contents`` are by digest."""
     own = _read(first, contents)
     return first.matches(second) or (first.has_spec_of(second) and own is not None and own == _read(second, contents))
 
@@ -41,14 +42,14 @@ def goes_back(new: Version, replaced: Version, earlier: Version, contents: Mappi
 
 
 def _read(version: Version, contents: Mapping[str, ConfigMap]) -> _Settings | None:
-    """None if some content is unknown."""
+    """Reads the lines of all ConfigMaps of a version, without stamps. None if some content is unknown."""
     if not contents.keys() >= set(version.config_maps.values()):
         return None
     return [*list_lines(contents[digest]) for _, digest in sorted(version.config_maps.items())]
 
 
 def list_lines(config_map: ConfigMap) -> _Settings:
-    """Without the stamps."""
+    """Lists the lines of a ConfigMap, each with its key, without the stamps."""
     sections = config_map.content.values()
     lines = ((key, line) for section in sections for key in sorted(section) for line in section[key].split("\n"))
     return [(key, line) for key, line in lines if not _is_stamp(key, line)]

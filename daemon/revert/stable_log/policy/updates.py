@@ -15,10 +15,12 @@ from daemon.revert.stable_log.policy.content import ConfigMap
 from daemon.revert.stable_log.policy.observation import Observation
 
 SECOND_LOOK = datetime.timedelta(seconds=3)
-"""`kubectl apply` follows the order of its files, so it can write a ConfigMap this much later than the workload."""
+"""The time until the ConfigMaps of a new release are read again. ``kubectl apply`` follows the order of its files, so
+it can write a ConfigMap this much later than the workload."""
 _MAX_STABLE_VERSIONS = 4
 _UNDO_REACH = slice(1, 3)
-"""The mark of an undo removes two entries from the stack. A return to a deeper one would leave an undone version."""
+"""The entries of the stack to which a return counts as an undo. The mark of an undo removes two entries from the stack,
+so a return to a deeper one would leave an undone version."""
 _MAX_KEYS = 50
 _SUFFIX_DIGITS = 6
 _NOTHING = RecordedVersion(
@@ -28,7 +30,7 @@ _NOTHING = RecordedVersion(
     version=Version((), ""),
     recorded_at=datetime.datetime.min.replace(tzinfo=datetime.UTC),
 )
-"""In place of an entry that the log lacks. It matches no version, and has no ConfigMaps."""
+"""Stands for an entry that the log lacks. It matches no version, and has no ConfigMaps."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -85,7 +87,8 @@ class HistoryUpdate:
                 self.history = replace(self.history, candidate=None, is_stopped=False)
 
     def _is_promoted(self, candidate: RecordedVersion) -> bool:
-        """The next release can have begun before the promotion was observed."""
+        """Whether the controller has promoted the candidate. The next release can have begun before that was
+        observed."""
         canary = self.observed.canary
         serving = self.history.serving
         has_new_name = serving is not None and canary.promoted_revision == candidate.revision != serving.revision
@@ -113,13 +116,17 @@ class HistoryUpdate:
         ):
             # A canary counts as an undo only of the last release. But no revert may take a longer one back either.
             promoted = replace(promoted, is_undo=True)
+
         own = tuple(change for change in promoted.changes if change.name in promoted.version.config_maps)
         promoted = replace(promoted, changes=own)  # no pod needs the pruned ones any more
         leftover = leftovers.after_promotion(self.history.leftover, promoted, self.observed)
         self.history = replace(self.history, stable=(promoted, *earlier)[:_MAX_STABLE_VERSIONS], leftover=leftover)
 
     def _note_partial(self) -> None:
-        """The canary's release has changed the content, so the revert of that release must restore it too."""
+        """Marks the serving entry as partial if it has got the content of the canary without its images.
+
+        The canary's release has changed the content, so the revert of that release must restore it too.
+        """
         serving = self._serving
         candidate = self._candidate
         released = {(change.name, change.after) for change in candidate.changes}
@@ -128,7 +135,10 @@ class HistoryUpdate:
             self._replace_serving(replace(serving, is_partial=True))
 
     def _accept_partial(self, promoted: RecordedVersion) -> None:
-        """A fix can follow that release. Content that has served for a day before the next one began is wanted."""
+        """Removes the mark ``is_partial`` from content that has served for a day before the next release began.
+
+        Such content is wanted. A release that follows sooner can be a fix.
+        """
         serving = self._serving
         candidate = self._candidate
         began_at = candidate.recorded_at if candidate.version.has_images_of(promoted.version) else self.observed.now
@@ -155,14 +165,20 @@ class HistoryUpdate:
             self.history = leftovers.add(replace(self.history, is_stopped=True), shared, observed.now)
 
     def _list_changes_of_stable(self) -> tuple[ConfigChange, ...]:
-        """A checksum in both templates gives stable the content of a release, often just before its canary exists."""
+        """Lists the changes of ConfigMaps that stable has got together with the canary's pod template.
+
+        A checksum in both templates gives stable the content of a release, often just before its canary exists.
+        """
         observed = self.observed
         changes = () if observed.canary.has_controller else self.history.list_sole_changes()
         deployed_at = observed.workload.template_changed_at or observed.now
         return tuple(change for change in changes if abs(deployed_at - change.written_at) <= attribution.SAME_TOOL)
 
     def _note_pruned(self) -> None:
-        """A tool deletes the ConfigMap with the earlier name when it deploys the canary. Stable still needs it."""
+        """Adds the deleted ConfigMaps that stable still needs to the candidate's changes.
+
+        A tool deletes the ConfigMap with the earlier name when it deploys the canary.
+        """
         observed = self.observed
         candidate = self.history.candidate
         serving = self._serving
@@ -178,7 +194,10 @@ class HistoryUpdate:
         self.history = replace(self.history, candidate=replace(candidate, changes=candidate.changes + pruned))
 
     def _note_overtaken(self) -> None:
-        """A commit can replace a running release. Stable pods can have started with its content until then."""
+        """Notes as a leftover what a running release has written, if a commit has replaced it and taken that back.
+
+        Stable pods can have started with its content until then.
+        """
         if not self.history.is_stopped:
             self.history = leftovers.add(self.history, self._list_withdrawn(), self.observed.now)
 
@@ -198,7 +217,10 @@ class HistoryUpdate:
         return [change for change in self._list_unpromoted() if self._is_taken_back(change)]
 
     def _is_taken_back(self, change: ConfigChange) -> bool:
-        """The commit that does so can have a later stamp. One more stamp alone takes nothing back."""
+        """Whether the ConfigMap again has its settings from before the change.
+
+        The commit that does so can have a later stamp. One more stamp alone takes nothing back.
+        """
         before = self.contents.get(change.before)
         live = self.observed.config_maps.get(change.name)
         if before is None or live is None:
@@ -262,7 +284,10 @@ class HistoryUpdate:
         return replace(workload.identity, config_maps=digests, secrets=secrets)
 
     def _leave_out_undone(self, workload: Workload, version: Version) -> Version:
-        """An undo of only the pod template stands for the whole earlier version. The newer content is a leftover."""
+        """Returns ``version`` with the earlier content if people have undone only the pod template.
+
+        Such an undo stands for the whole earlier version. The newer content becomes a leftover.
+        """
         serving = self._serving
         last_good = self._last_good
         if not workload.has_checksums_of(last_good) or workload.has_checksums_of(serving):
@@ -282,6 +307,7 @@ class HistoryUpdate:
         before = _find_renamed(name, stable_digests, workload) if is_renamed else stable_digests[name]
         if before == digest or UNKNOWN in {before, digest}:
             return None
+
         just_before = (
             None
             if is_renamed
@@ -292,6 +318,7 @@ class HistoryUpdate:
             before = just_before.digest
         if before == digest:
             return None
+
         old = self.contents.get(before)
         new = self.contents.get(digest)
         keys = new.list_changed_keys(old) if old is not None and new is not None else []
@@ -303,7 +330,10 @@ class HistoryUpdate:
         )
 
     def _is_undo(self, version: Version, *, is_named_undo: bool) -> bool:
-        """``is_named_undo``: the controller's names show an undo. They decide where the content is unknown."""
+        """Whether the release of ``version`` is an undo.
+
+        ``is_named_undo`` says that the controller's names show one. They decide where the content is unknown.
+        """
         serving = self._serving.version
         previous = self.history.previous
         if UNKNOWN in {*version.config_maps.values(), *serving.config_maps.values()}:
@@ -316,13 +346,19 @@ class HistoryUpdate:
         return self._returns_to(self._last_good.version, version)
 
     def _returns_to(self, earlier: Version, version: Version) -> bool:
-        """A stamp hides no return, but a row of releases that change only a stamp goes nowhere."""
+        """Whether ``version`` is a return to ``earlier``.
+
+        A stamp hides no return, but a row of releases that change only a stamp goes nowhere.
+        """
         is_earlier = settings.are_equal(version, earlier, self.contents)
         is_serving = settings.are_equal(version, self._serving.version, self.contents)
         return version.matches(earlier) or (is_earlier and not is_serving)
 
     def _has_stopped_content(self) -> bool:
-        """What an interrupted undo has left does not count, because it is the content of the last good version."""
+        """Whether a stopped release has written content into the ConfigMaps of stable.
+
+        What an interrupted undo has left does not count, because it is the content of the last good version.
+        """
         stopped = (*self._list_unpromoted(), *self.history.left_changes)
         last_good = self._last_good.version.config_maps
         return any(change.after != last_good.get(change.name) for change in stopped)
@@ -349,7 +385,7 @@ class HistoryUpdate:
                 self._note_other_change(change.name, change.before, observed.config_maps[change.name])
 
     def _follow_other_changes(self) -> None:
-        """Content that has stood for a while without a release is what the service runs with."""
+        """Notes the changes between releases. Content that has stood for a while is what the service runs with."""
         observed = self.observed
         history = self.history
         last = self._candidate if observed.is_running else self._serving
@@ -390,7 +426,10 @@ class HistoryUpdate:
 
 
 def _find_renamed(name: str, stable_digests: dict[str, str], workload: Workload) -> str:
-    """Kustomize gives each content its own name, which ends with a hash. Returns the digest under the earlier name."""
+    """Returns the digest of a ConfigMap under its earlier name, or ``UNKNOWN``.
+
+    Kustomize gives each content its own name, which ends with a hash.
+    """
     stem, _, _ = name.rpartition("-")
     dropped = (old for old in stable_digests if old not in workload.config_sources.config_maps)
     return next((stable_digests[old] for old in dropped if old.rpartition("-")[0] == stem), UNKNOWN)
