@@ -48,8 +48,7 @@ _WEBHOOK_TIMEOUTS = {
     WebhookType.POST_ROLLOUT: "3s",
     WebhookType.EVENT: "3s",
 }
-"""The timeout of each type of webhook. Flagger calls them one after another, and the sum is below an interval of 30
-s."""
+"""The timeout of each webhook type. Flagger calls them in turn, and the sum is less than an interval of 30 s."""
 
 COUNTED_WEBHOOKS = frozenset({WebhookType.PRE_ROLLOUT, WebhookType.ROLLOUT})
 """The webhook types for which Flagger counts each response other than 200 as a failed check.

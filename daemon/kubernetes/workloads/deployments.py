@@ -18,8 +18,10 @@ from daemon.util.parsing import formats
 from daemon.util.parsing.lenient import at, field_text, mapping, sequence, string_map
 
 REVISION_NUMBER = "deployment.kubernetes.io/revision"
-"""The annotation in which the Deployment controller numbers revisions, as for ``kubectl rollout undo
---to-revision``."""
+"""The annotation in which the Deployment controller numbers each revision.
+
+``kubectl rollout undo --to-revision`` takes this number.
+"""
 REVERTED = "pullback.dev/reverted"
 """The annotation that holds a ``Revert`` as JSON. It is written together with the pod template."""
 

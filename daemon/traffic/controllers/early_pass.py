@@ -17,7 +17,7 @@ from daemon.util.parsing import formats
 
 _DEFAULT_SECONDS = 60.0
 _SHORT_SECONDS = 20.0
-"""With an interval up to this one, Flagger is in time by itself, and needs no early pass."""
+"""The longest interval with which Flagger is in time by itself, and needs no early pass."""
 _PATIENCE = datetime.timedelta(minutes=2)
 """How long after the write of 0% Pullback asks for an early pass. It bounds the writes if another client restores the
 interval again and again."""

@@ -14,7 +14,7 @@ from daemon.model.rollback_status import DeadlineOverride
 from daemon.model.steps import Borrow, GiveBack
 
 SHORT_DEADLINE_SECONDS = DEADLINE.value
-"""With this deadline, Flagger fails a canary without ready pods at its next reconcile."""
+"""The progress deadline with which Flagger fails a canary without ready pods at its next reconcile."""
 
 type DeadlineStep = Borrow | GiveBack | DeadlineOverride
 """A write to the canary, or the new state of the override for the record."""

@@ -83,7 +83,7 @@ class NoController:
         return False
 
     def describe_unread_paths(self, canary: Canary, _routes: Sequence[Route]) -> str:
-        """Empty if the canary has Services: the route objects define it, so it has no other paths."""
+        """Names no path unless the Services are unknown: the route objects define this canary, so it has no others."""
         return "" if canary.services else "unknown Services"
 
     def reported_weight(self, _canary: Canary) -> float | None:
