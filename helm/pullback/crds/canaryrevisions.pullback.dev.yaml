@@ -230,7 +230,7 @@ spec:
                             description: A strike takes the traffic of the canary now. Afterwards, it starts again from the first step.
                             type: boolean
                           awaitsEvidence:
-                            description: It has failed more often than stable, on too few requests for a decision. Only the promotion waits.
+                            description: The canary has failed more often than stable, on too few requests for a decision. Only the promotion waits.
                             type: boolean
                           strikes:
                             description: The strikes for harm by the canary itself in this analysis, oldest first.
@@ -253,7 +253,7 @@ spec:
                             description: How long differences without harm have held the release.
                             type: number
                           suspectedSeconds:
-                            description: How long suspicions of harm have recently held it.
+                            description: How long suspicions of harm have recently held the release.
                             type: number
                           memory:
                             description: What the next leader needs to continue.
@@ -281,20 +281,20 @@ spec:
                                 description: The canary has answered a request of a user.
                                 type: boolean
                               sums:
-                                description: They decide whether the promotion waits for more requests.
+                                description: The requests of both versions. They decide whether the promotion waits for more requests.
                                 type: object
                                 properties:
                                   canary:
                                     description: The requests of the canary.
                                     type: integer
                                   canaryFailed:
-                                    description: Its failures.
+                                    description: The failed requests of the canary.
                                     type: integer
                                   stable:
                                     description: The requests of stable.
                                     type: integer
                                   stableFailed:
-                                    description: Its failures.
+                                    description: The failed requests of stable.
                                     type: integer
                                   canaryClear:
                                     description: The requests of the canary whose outcome some source can tell.
@@ -308,14 +308,14 @@ spec:
                                 description: Requests hung at the last strike.
                                 type: boolean
                               baselines:
-                                description: The service before the release. They are removed when the bake ends.
+                                description: What the service answered before the release. The baselines are removed when the bake ends.
                                 type: array
                                 items:
                                   description: What one source has counted for the whole service before the release.
                                   type: object
                                   properties:
                                     source:
-                                      description: Who has counted.
+                                      description: The source that has counted.
                                       type: string
                                       enum:
                                       - pods
@@ -324,45 +324,45 @@ spec:
                                       description: Requests per second.
                                       type: number
                                     recent:
-                                      description: 'The last minutes: all requests, and then the endpoints.'
+                                      description: 'The requests of the last minutes: all of them, and then by endpoint.'
                                       type: array
                                       items:
                                         description: The requests to a service, or to one of its endpoints.
                                         type: object
                                         properties:
                                           endpoint:
-                                            description: Empty for all requests.
+                                            description: The endpoint. Empty for all requests.
                                             type: string
                                           requests:
-                                            description: How many there were. Older ones count less.
+                                            description: The number of requests. Older ones count less.
                                             type: number
                                           failed:
-                                            description: Those with a server error.
+                                            description: The requests with a server error.
                                             type: number
                                           rejected:
-                                            description: Those with a client error.
+                                            description: The requests with a client error.
                                             type: number
                                           otherRejected:
                                             description: The client errors other than 401 and 404.
                                             type: number
                                           abandoned:
-                                            description: Those that the client gave up.
+                                            description: The requests that the client gave up.
                                             type: number
                                           seconds:
-                                            description: How long they took together.
+                                            description: How long the requests took together.
                                             type: number
                                           statuses:
-                                            description: Their statuses.
+                                            description: The statuses of the answers.
                                             type: array
                                             items:
                                               description: The answers with one status other than a plain success.
                                               type: object
                                               properties:
                                                 status:
-                                                  description: For example 503.
+                                                  description: The status, for example 503.
                                                   type: string
                                                 harm:
-                                                  description: What it means for a user.
+                                                  description: What the status means for a user.
                                                   type: string
                                                   enum:
                                                   - failed
@@ -371,61 +371,61 @@ spec:
                                                   - were rejected
                                                   - took seconds longer than usual
                                                 requests:
-                                                  description: How many there were.
+                                                  description: The number of answers with this status.
                                                   type: number
                                           histogram:
-                                            description: Their durations.
+                                            description: The durations of the requests.
                                             type: array
                                             items:
                                               description: One step of a histogram.
                                               type: object
                                               properties:
                                                 limit:
-                                                  description: In seconds. The last step has none.
+                                                  description: The upper limit in seconds. The last step has none.
                                                   type: number
                                                 requests:
-                                                  description: The requests that took no longer.
+                                                  description: The requests that took no longer than the limit.
                                                   type: number
                                     lifetime:
-                                      description: The same since the start of the pods, for endpoints that had few requests in the last minutes.
+                                      description: The requests since the start of the pods, for endpoints that had few in the last minutes.
                                       type: array
                                       items:
                                         description: The requests to a service, or to one of its endpoints.
                                         type: object
                                         properties:
                                           endpoint:
-                                            description: Empty for all requests.
+                                            description: The endpoint. Empty for all requests.
                                             type: string
                                           requests:
-                                            description: How many there were. Older ones count less.
+                                            description: The number of requests. Older ones count less.
                                             type: number
                                           failed:
-                                            description: Those with a server error.
+                                            description: The requests with a server error.
                                             type: number
                                           rejected:
-                                            description: Those with a client error.
+                                            description: The requests with a client error.
                                             type: number
                                           otherRejected:
                                             description: The client errors other than 401 and 404.
                                             type: number
                                           abandoned:
-                                            description: Those that the client gave up.
+                                            description: The requests that the client gave up.
                                             type: number
                                           seconds:
-                                            description: How long they took together.
+                                            description: How long the requests took together.
                                             type: number
                                           statuses:
-                                            description: Their statuses.
+                                            description: The statuses of the answers.
                                             type: array
                                             items:
                                               description: The answers with one status other than a plain success.
                                               type: object
                                               properties:
                                                 status:
-                                                  description: For example 503.
+                                                  description: The status, for example 503.
                                                   type: string
                                                 harm:
-                                                  description: What it means for a user.
+                                                  description: What the status means for a user.
                                                   type: string
                                                   enum:
                                                   - failed
@@ -434,30 +434,30 @@ spec:
                                                   - were rejected
                                                   - took seconds longer than usual
                                                 requests:
-                                                  description: How many there were.
+                                                  description: The number of answers with this status.
                                                   type: number
                                           histogram:
-                                            description: Their durations.
+                                            description: The durations of the requests.
                                             type: array
                                             items:
                                               description: One step of a histogram.
                                               type: object
                                               properties:
                                                 limit:
-                                                  description: In seconds. The last step has none.
+                                                  description: The upper limit in seconds. The last step has none.
                                                   type: number
                                                 requests:
-                                                  description: The requests that took no longer.
+                                                  description: The requests that took no longer than the limit.
                                                   type: number
                                     broken:
                                       description: The service had become far worse, so the release is a fix.
                                       type: boolean
                               outage:
-                                description: Set while the service is clearly worse than its baseline.
+                                description: The present outage. Set while the service is clearly worse than its baseline.
                                 type: object
                                 properties:
                                   phase:
-                                    description: What Pullback does about it, or has found.
+                                    description: What Pullback does about the outage, or has found.
                                     type: string
                                     enum:
                                     - held
@@ -472,17 +472,17 @@ spec:
                                     description: What was seen.
                                     type: string
                                   symptom:
-                                    description: Which requests show it.
+                                    description: Which requests show the outage.
                                     type: object
                                     properties:
                                       source:
-                                        description: Who counts them.
+                                        description: The source that counts the requests.
                                         type: string
                                         enum:
                                         - pods
                                         - gateways
                                       endpoint:
-                                        description: Empty for all requests.
+                                        description: The harmed endpoint. Empty for all requests.
                                         type: string
                                       slowerThan:
                                         description: The seconds from which a request counts as harmed. With 0, failures count.
@@ -504,7 +504,7 @@ spec:
                                     type: string
                                     format: date-time
                                   harmedAt:
-                                    description: When it was last seen.
+                                    description: When the harm was last seen.
                                     type: string
                                     format: date-time
                                   changedAt:
@@ -524,32 +524,32 @@ spec:
                                     description: The log odds that the canary is harmed too.
                                     type: number
                                   excess:
-                                    description: How many more requests than usual it has harmed.
+                                    description: How many more requests than usual the outage has harmed.
                                     type: number
                                   waves:
-                                    description: It has seemed to end, and has returned at once.
+                                    description: The outage has seemed to end, and has returned at once.
                                     type: boolean
                                   pods:
                                     description: 'After the rollback: pods of the canary still run.'
                                     type: boolean
                                   load:
-                                    description: In a peak, the service needs the pods of the canary.
+                                    description: Whether the outage is a peak, in which the service needs the pods of the canary.
                                     type: object
                                     properties:
                                       source:
-                                        description: Who counts them.
+                                        description: The source that counts the answers.
                                         type: string
                                         enum:
                                         - pods
                                         - gateways
                                       peakRate:
-                                        description: More good answers per second are a peak. 0 if the earlier rate is unknown.
+                                        description: The rate of good answers per second above which traffic is a peak. 0 if the earlier rate is unknown.
                                         type: number
                                       surplus:
-                                        description: The good answers during the outage beyond that rate. Negative if it has had fewer.
+                                        description: The good answers during the outage beyond the peak rate. Negative if there were fewer.
                                         type: number
                                   lostPods:
-                                    description: 'After the rollback: they have been removed once. A deployment tool can have started them again.'
+                                    description: 'After the rollback: the pods of the canary have been removed once. A deployment tool can have started them again.'
                                     type: boolean
                               recoveries:
                                 description: Earlier outages that ended at 0%, oldest first.
@@ -566,13 +566,13 @@ spec:
                                       description: The weight at which the harm began, in percent.
                                       type: number
                                     followsWeight:
-                                      description: Only records before schema version 9 have it.
+                                      description: The harm began shortly after the weight had risen. Only records before schema version 9 have this field.
                                       type: boolean
                                     prompt:
-                                      description: It ended within the usual time of a strike.
+                                      description: The outage ended within the usual time of a strike.
                                       type: boolean
                               bakeEndsAt:
-                                description: Set while the service is compared with its baseline, after a promotion or a rollback.
+                                description: The end of the bake. Set while the service is compared with its baseline, after a promotion or a rollback.
                                 type: string
                                 format: date-time
                               podsSince:
@@ -584,14 +584,14 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: That of its canary object.
+                                    description: The name of the other service's canary object.
                                     type: string
                                   outage:
-                                    description: What is known of it.
+                                    description: What is known of the other service's outage.
                                     type: object
                                     properties:
                                       phase:
-                                        description: What Pullback does about it, or has found.
+                                        description: What Pullback does about the outage, or has found.
                                         type: string
                                         enum:
                                         - held
@@ -606,17 +606,17 @@ spec:
                                         description: What was seen.
                                         type: string
                                       symptom:
-                                        description: Which requests show it.
+                                        description: Which requests show the outage.
                                         type: object
                                         properties:
                                           source:
-                                            description: Who counts them.
+                                            description: The source that counts the requests.
                                             type: string
                                             enum:
                                             - pods
                                             - gateways
                                           endpoint:
-                                            description: Empty for all requests.
+                                            description: The harmed endpoint. Empty for all requests.
                                             type: string
                                           slowerThan:
                                             description: The seconds from which a request counts as harmed. With 0, failures count.
@@ -638,7 +638,7 @@ spec:
                                         type: string
                                         format: date-time
                                       harmedAt:
-                                        description: When it was last seen.
+                                        description: When the harm was last seen.
                                         type: string
                                         format: date-time
                                       changedAt:
@@ -658,40 +658,40 @@ spec:
                                         description: The log odds that the canary is harmed too.
                                         type: number
                                       excess:
-                                        description: How many more requests than usual it has harmed.
+                                        description: How many more requests than usual the outage has harmed.
                                         type: number
                                       waves:
-                                        description: It has seemed to end, and has returned at once.
+                                        description: The outage has seemed to end, and has returned at once.
                                         type: boolean
                                       pods:
                                         description: 'After the rollback: pods of the canary still run.'
                                         type: boolean
                                       load:
-                                        description: In a peak, the service needs the pods of the canary.
+                                        description: Whether the outage is a peak, in which the service needs the pods of the canary.
                                         type: object
                                         properties:
                                           source:
-                                            description: Who counts them.
+                                            description: The source that counts the answers.
                                             type: string
                                             enum:
                                             - pods
                                             - gateways
                                           peakRate:
-                                            description: More good answers per second are a peak. 0 if the earlier rate is unknown.
+                                            description: The rate of good answers per second above which traffic is a peak. 0 if the earlier rate is unknown.
                                             type: number
                                           surplus:
-                                            description: The good answers during the outage beyond that rate. Negative if it has had fewer.
+                                            description: The good answers during the outage beyond the peak rate. Negative if there were fewer.
                                             type: number
                                       lostPods:
-                                        description: 'After the rollback: they have been removed once. A deployment tool can have started them again.'
+                                        description: 'After the rollback: the pods of the canary have been removed once. A deployment tool can have started them again.'
                                         type: boolean
                                   releases:
-                                    description: 'Set once it needs a person: the names of all canaries that it holds.'
+                                    description: The names of all canaries that the outage holds. Set once it needs a person.
                                     type: array
                                     items:
                                       type: string
                                   over:
-                                    description: It no longer holds the release.
+                                    description: The outage no longer holds the release.
                                     type: boolean
                               silence:
                                 description: The evidence, while a strike lasts because the canary answers none of the requests that sidecars route to it.
@@ -705,36 +705,36 @@ spec:
                                 type: object
                                 properties:
                                   sources:
-                                    description: Empty if the service was never measured.
+                                    description: What each source shows of the canary. Empty if the service was never measured.
                                     type: array
                                     items:
                                       description: What a source that has measured the service shows of the canary.
                                       type: object
                                       properties:
                                         source:
-                                          description: Who counts.
+                                          description: The source that counts.
                                           type: string
                                           enum:
                                           - pods
                                           - gateways
                                         problem:
-                                          description: Why its reads fail.
+                                          description: Why the reads of the source fail.
                                           type: string
                                         compares:
-                                          description: It shows the results of each version.
+                                          description: The source shows the results of each version.
                                           type: boolean
                                   expectedRequests:
                                     description: 'While the canary''s pods answer without counters: the requests that they should have had.'
                                     type: number
                                   lostSince:
-                                    description: Set while lost sight holds the release.
+                                    description: Since when lost sight holds the release. Set only during that hold.
                                     type: string
                                     format: date-time
                                   owedSeconds:
-                                    description: How long the reads must work until that hold ends.
+                                    description: How long the reads must work until the hold for lost sight ends.
                                     type: number
                                   overdue:
-                                    description: That hold has lasted five minutes, and pages.
+                                    description: The hold for lost sight has lasted five minutes, and pages.
                                     type: boolean
                               trouble:
                                 description: 'In the bake: the evidence, while the service is clearly worse than its baseline. It need not have paged yet.'
