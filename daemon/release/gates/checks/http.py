@@ -54,7 +54,7 @@ _PROXY_STATUSES = frozenset({403, 407, 502, 503, 504})
 """The statuses with which a proxy itself answers if it does not forward a request."""
 _MAX_QUOTED_CHARACTERS = 80
 
-type StatusRange = tuple[int, int]
+StatusRange = tuple[int, int]
 """The lowest and the highest status."""
 
 

@@ -62,7 +62,7 @@ _NOT_RUN = ("cancelled", "stale", "action_required", "startup_failure")
 """Conclusions that say nothing about the commit."""
 _API_VERSION = "2022-11-28"
 
-type Conclusion = Literal["success", "neutral", "skipped"]
+Conclusion = Literal["success", "neutral", "skipped"]
 
 
 class Commit(KindOptions):
