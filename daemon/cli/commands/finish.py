@@ -113,9 +113,8 @@ async def _check(settings: Settings, ref: CanaryRef) -> FinishProgress:
     if canary.stage_driven and not has_passed_stages and not _runs_same_version(progress):
         has_had_all = False  # another client has set that weight, and the stages continue
     if not progress.has_begun and (scene.weight or 0) < 100 and not has_had_all:
-        weight = "at an unknown weight" if scene.weight is None else f"at {scene.weight:g}%"
         raise errors.PullbackError(
-            f"{ref}: the canary is {weight}, and finish needs 100%: "
+            f"{ref}: the canary is {_describe_weight(progress)}, and finish needs 100%: "
             f"pullback promote {ref.name} -n {ref.namespace} --weight 100"
         )
     return progress
@@ -193,6 +192,10 @@ async def _read_progress(settings: Settings, client: KubernetesClient, ref: Cana
     return FinishProgress(canary, scene, policy.plan_finish(scene))
 
 
+def _describe_weight(progress: FinishProgress) -> str:
+    return "at an unknown weight" if progress.scene.weight is None else f"at {progress.scene.weight:g}%"
+
+
 def _describe_pods(progress: FinishProgress) -> str:
     return f"keeps its pods: {progress.scene.needed_pods}" if progress.scene.needed_pods else "is scaled to 0"
 
@@ -203,7 +206,7 @@ def _format_question(progress: FinishProgress) -> str:
     assert workload is not None  # noqa: S101 - ``_check`` requires both
     assert stable is not None  # noqa: S101
     return (
-        f"{progress.canary.ref}: the canary {workload.name} is at {progress.scene.weight:g}%\n"
+        f"{progress.canary.ref}: the canary {workload.name} is {_describe_weight(progress)}\n"
         f"  {stable.name}: {text.to_single_line(', '.join(stable.all_images))} is replaced by "
         f"{text.to_single_line(', '.join(workload.all_images))}\n"
         f"  when its pods are ready, it gets all traffic, and {workload.name} {_describe_pods(progress)}\n"
