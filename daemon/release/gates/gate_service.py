@@ -62,7 +62,6 @@ _RULES: Mapping[WebhookType, Callable[[GateSnapshot], GateAnswer]] = {
     WebhookType.CONFIRM_PROMOTION: gate_rules.promotion,
 }
 
-_INCREASES = frozenset({WebhookType.CONFIRM_TRAFFIC_INCREASE, WebhookType.CONFIRM_PROMOTION})
 
 _ANALYSIS_PHASES = PRIMARY_CHANGING | {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}
 """Phases in which Flagger's status has the revision that it releases."""
@@ -225,7 +224,7 @@ class GateService:
         def decide(latest: Canary) -> GateAnswer:
             return _RULES[webhook_type](self.context.build_snapshot(webhook_type, latest, results, ours=True))
 
-        answer = await self._permit(canary, decide) if webhook_type in _INCREASES else decide(canary)
+        answer = await self._permit(canary, decide) if webhook_type in INCREASES else decide(canary)
         if answer.decision.reason is Reason.APPROVED and answer.opened:
             answer = await self._use_approval(canary, results)
         return dataclasses.replace(

@@ -110,10 +110,6 @@ class Load:
     ) -> None:
         await self.stop()
 
-    @property
-    def start_stack(self) -> bool:
-        return self._task is not None and not self._task.done()
-
     async def stop(self) -> None:
         """Stop sending, and cancel running requests. If the generator has failed, this raises its exception."""
         if self._task is None:
