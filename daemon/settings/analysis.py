@@ -198,7 +198,7 @@ class RuleThresholdSettings(Group):
     """``CanaryHighErrorRate`` needs this fraction of failed requests more than stable has. After a change of a
     threshold, run ``pullback protect`` again."""
     fast_error_rate: Annotated[float, pydantic.Field(gt=0, lt=1)] = gate.RuleThresholds().fast_error_rate
-    """The same for ``CanaryHighErrorRateFastBurn``."""
+    """``CanaryHighErrorRateFastBurn`` needs this fraction of failed requests more than stable has."""
     latency_ratio: Annotated[float, pydantic.Field(gt=1, le=100)] = gate.RuleThresholds().latency_ratio
     """``CanaryLatencyDegradation`` needs a 95th percentile of this many times stable's."""
 
@@ -245,8 +245,8 @@ class GateSettings(Group):
     """The longest time until a gate answers. Flagger processes no other canary in this time. If the checks take longer,
     the gate stays closed, and the checks continue in the background."""
     pre_rollout_timeout: Annotated[Seconds, pydantic.Field(gt=0, le=30)] = 5.0
-    """The same for the optional ``pre-rollout`` webhook. It is longer, because Flagger counts each closed gate of this
-    type as a failed check. Must be less than the ``timeout`` of the webhook."""
+    """The longest time until the optional ``pre-rollout`` webhook answers. It is long, because Flagger counts each
+    closed gate of this type as a failed check. Must be less than the ``timeout`` of the webhook."""
     retry_interval: Annotated[Seconds, pydantic.Field(gt=0)] = 20.0
     """Time until a failed check of ``confirm_rollout`` or ``pre_rollout`` runs again. Must be less than the analysis
     interval of Flagger, or Flagger counts one failure twice."""
@@ -341,7 +341,7 @@ class GatewaySettings(Group):
     path: Annotated[str, pydantic.Field(pattern="^/")] = "/stats/prometheus?filter=istio_requests_total"
     """The path of its metrics. ingress-nginx uses ``/metrics``."""
     serves: tuple[str, ...] = ()
-    """Its metrics count only for the canaries of these namespaces. Default: for all."""
+    """The gateway's metrics count only for the canaries of these namespaces. Default: for all."""
 
     @property
     def key(self) -> str:
@@ -372,7 +372,7 @@ class DetectionSettings(Group):
     tolerance: _Tolerance = 0.003
     """The canary can fail this fraction of its requests more than stable."""
     latency_tolerance: _Tolerance = 0.05
-    """The same for slow requests, in a check of kind ``requests``."""
+    """In a check of kind ``requests``, the canary can have this fraction of slow requests more than stable."""
     warm_up: Annotated[Seconds, pydantic.Field(gt=0)] = 5.0
     """How long after its first request a canary pod can fail more requests, because its caches are empty. Below 10
     requests per second to the pod, this time is longer: twice as long at 5, and at most ten times as long."""
