@@ -52,8 +52,8 @@ def test_the_role_has_only_the_permissions_that_the_daemon_needs() -> None:
     called = {
         VERBS[node.func.attr]
         for node in ast.walk(tree)
-        if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.args
-        and "SECRETS" in map(ast.unparse, node.args[:2])  # the first argument of a write is the actor
+        if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute)
+        and "SECRETS" in map(ast.unparse, [*node.args, *(keyword.value for keyword in node.keywords)])
     }  # fmt: skip
     assert called == {"get", "list", "create", "patch"}
 

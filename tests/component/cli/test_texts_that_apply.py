@@ -39,8 +39,8 @@ async def test_revert_accepts_a_rollback_that_has_completed_since_its_plan(
         await system.tick_until("Failed")
         await setup.record("Completed")
 
-    async def plan_and_be_overtaken(*arguments):
-        plan = await make_plan(*arguments)
+    async def plan_and_be_overtaken(*arguments, **options):
+        plan = await make_plan(*arguments, **options)
         await asyncio.wrap_future(asyncio.run_coroutine_threadsafe(complete_rollback(), loop))
         return plan
 

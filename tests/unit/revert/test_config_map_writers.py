@@ -37,5 +37,6 @@ async def test_the_daemon_does_not_change_the_copy_of_the_primary(actor):
 async def test_a_person_changes_the_copy_of_the_primary():
     client = AsyncMock()
     await copy_changed_config_map(client, USER)
-    *_, name, (operation,) = client.patch.await_args.args
-    assert (name, operation.value) == ("settings-primary", {"mode": "good"})
+    patch = client.patch.await_args.kwargs
+    (operation,) = patch["operations"]
+    assert (patch["name"], operation.value) == ("settings-primary", {"mode": "good"})

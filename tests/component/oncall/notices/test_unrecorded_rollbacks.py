@@ -165,7 +165,9 @@ async def test_many_notices_of_one_namespace_do_not_delay_another_one(monkeypatc
         await asyncio.sleep(1)
         delivered.append(notice.namespace)
 
-    monkeypatch.setattr(unrecorded_notices, "build_notice", lambda ref, key, *_: Mock(namespace=ref.namespace, key=key))
+    monkeypatch.setattr(
+        unrecorded_notices, "build_notice", lambda ref, key, **_: Mock(namespace=ref.namespace, key=key)
+    )
     unrecorded = UnrecordedRollbacks(
         store=Mock(record=lambda *_: None),
         states=states,

@@ -73,7 +73,7 @@ async def test_a_service_is_called_through_the_api_server():
         return web.json_response(request.path_qs)
 
     async with RawTestServer(echo) as server, aiohttp.ClientSession() as session:
-        api = types.SimpleNamespace(send=lambda _, path, query, *__: session.get(server.make_url(path), params=query))
+        api = types.SimpleNamespace(send=lambda _, path, query, **__: session.get(server.make_url(path), params=query))
         endpoint = monitoring.Endpoint("http://prometheus.istio-system:9090/p/", STACK, api, None, access=ANONYMOUS)
         path = await endpoint.call("GET", "/rules", type="alert")
     assert path == "/api/v1/namespaces/istio-system/services/http:prometheus:9090/proxy/p/rules?type=alert"
