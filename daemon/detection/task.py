@@ -1,6 +1,10 @@
 """Starts a rollback if requests of the canary fail or are slow more often than those of stable.
 
-After a promotion, the same record moves no traffic. It pages a person, or starts the revert.
+- A finding of the ``RequestMonitor`` becomes a ``Rollback`` record.
+- After a promotion, the same record moves no traffic. It pages a person, or starts the revert.
+- A revision gets no further record while it has an unfinished one.
+- A promoted version gets one page.
+- No finding acts while a person has overruled the detection.
 """
 
 from daemon.cluster.leader.election import Leadership
@@ -10,16 +14,20 @@ from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.measurements import RequestFinding
 from daemon.model.revision import newest
-from daemon.model.rollback import NewRollback, Trigger
+from daemon.model.rollback import NewRollback, Rollback, Trigger
 from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy.rollback_records import next_record_name
 from daemon.rollback.rollback_start import start_rollback
 
 REQUESTED_BY = "pullback detection"
+"""The requester in the records that this task creates."""
 
 
 class DetectionTask(Task):
-    """Implements ``leader_tasks.LeaderTask``. The record starts the rollback on every replica."""
+    """Creates the ``Rollback`` record for a finding. The record starts the rollback on every replica.
+
+    Implements ``leader_tasks.LeaderTask``.
+    """
 
     name = "detection"
 
@@ -29,13 +37,14 @@ class DetectionTask(Task):
 
     def concerns(self, ref: CanaryRef) -> bool:
         canary = self._store.canary(ref)
-        return canary is not None and self._due(canary) is not None
+        return canary is not None and self._find_due(canary) is not None
 
     async def work(self, ref: CanaryRef, leadership: Leadership) -> float | None:
         canary = self._store.canary(ref)
-        finding = self._due(canary) if canary is not None else None
+        finding = self._find_due(canary) if canary is not None else None
         if canary is None or finding is None:
             return None
+
         leadership.check()
         now = self._clock.now()
         is_promoted = canary.phase in PRIMARY_CHANGING or self._is_baking(canary)
@@ -62,35 +71,63 @@ class DetectionTask(Task):
     def _is_baking(self, canary: Canary) -> bool:
         return not canary.is_under_analysis and self._monitor.bake.is_baking(canary)
 
-    def _due_after_analysis(self, canary: Canary) -> RequestFinding | None:
-        """A version gets one page. A record that has not become a page delays it only until the bake."""
-        if (finding := self._monitor.bake.finding(canary)) is None:
+    def _find_due(self, canary: Canary) -> RequestFinding | None:
+        """Returns the finding that needs a record now. None if there is no finding, or if it must not act."""
+        if canary.overrule is not None:
             return None
-        record = newest(one for one in self._store.revisions(canary.ref) if one.revision == canary.revision)
-        since = record.started_at if record is not None else None
-        own = (one for one in self._store.records(canary.ref) if one.revision == canary.revision and not one.is_drill)
-        recent = [one for one in own if since is None or one.started_at >= since]
-        is_reported = any(not one.is_finished or one.released_by or is_page_after_promotion(one) for one in recent)
-        workload = self._store.workload(canary)
-        is_reverted = workload is not None and workload.is_reverting(canary.revision)
-        return None if is_reported or (recent and (is_reverted or not self._is_baking(canary))) else finding
+        if canary.is_under_analysis:
+            return self._find_due_in_analysis(canary)
+        return self._find_due_after_analysis(canary)
 
-    def _due(self, canary: Canary) -> RequestFinding | None:
-        """The finding, unless it has already led to a rollback or a dry run of this revision.
+    def _find_due_in_analysis(self, canary: Canary) -> RequestFinding | None:
+        """Returns the finding about a running release, unless a rollback of its revision is unfinished, or a dry run
+        has already reported it.
 
         If a person releases a rollback of a finding, later findings about the same version do not act.
         """
-        if canary.overrule is not None:
-            return None
-        if not canary.is_under_analysis:
-            return self._due_after_analysis(canary)
         if (finding := self._monitor.finding(canary)) is None:
             return None
         if not (canary.detection_acts or self._monitor.profile(canary).acts):
             return None
+
         records = [record for record in self._store.records(canary.ref) if record.revision == canary.revision]
-        active = any(not record.is_finished for record in records)
-        earlier = [record for record in records if record.trigger is Trigger.DETECTION]
+        if any(not record.is_finished for record in records):
+            return None
+
+        of_detection = [record for record in records if record.trigger is Trigger.DETECTION]
         # A record that does not name its version stands for its whole revision.
-        is_released = any(record.released_by and record.judged is None for record in earlier)
-        return None if active or is_released or (self._dry_run and earlier) else finding
+        if any(record.released_by and record.judged is None for record in of_detection):
+            return None
+        if self._dry_run and of_detection:
+            return None
+        return finding
+
+    def _find_due_after_analysis(self, canary: Canary) -> RequestFinding | None:
+        """Returns the finding about a promoted version, unless that version has had its one page.
+
+        A record that has not become a page delays the page only until the bake. If a revert already replaces the
+        version, no page follows such a record.
+        """
+        if (finding := self._monitor.bake.finding(canary)) is None:
+            return None
+        records = self._list_records_of_release(canary)
+        if not records:
+            return finding
+
+        if any(not record.is_finished or record.released_by or is_page_after_promotion(record) for record in records):
+            return None
+        workload = self._store.workload(canary)
+        if workload is not None and workload.is_reverting(canary.revision):
+            return None
+        return finding if self._is_baking(canary) else None
+
+    def _list_records_of_release(self, canary: Canary) -> list[Rollback]:
+        """Returns the rollbacks of the canary's revision since its last release began, without those of drills."""
+        release = newest(record for record in self._store.revisions(canary.ref) if record.revision == canary.revision)
+        since = release.started_at if release is not None else None
+        return [
+            record
+            for record in self._store.records(canary.ref)
+            if record.revision == canary.revision and not record.is_drill
+            if since is None or record.started_at >= since
+        ]
