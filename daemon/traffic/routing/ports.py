@@ -1,11 +1,18 @@
 """Finds the port of a stable Service that corresponds to a port of the canary's Service.
 
-A rollback reads nothing before its first write, so the ports come from cached rules and Services.
+- A rollback reads nothing before its first write, so the ports come from cached rules and Services.
+- Two ports correspond if one rule shares its requests between them.
+- Otherwise, the ports of the stable Service decide.
+- If that gives no result, and the rules use only one port of each Service, these two correspond.
+
+Example: one rule shares its requests between ``shop-canary:8080`` and ``shop:80``. Another rule leads only to
+``shop-canary:8080``. When a rollback points that rule at ``shop``, it gets the port 80.
 """
 
 import itertools
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from typing import NamedTuple
 
 from daemon.model.route import CanaryBackends, PortChange, Role, Rule, Service, WeightedBackend
 from daemon.model.service import ServiceSpec
@@ -13,66 +20,119 @@ from daemon.traffic.routing.backends import role_of
 from daemon.util.parsing.lenient import mapping
 
 _MAX_RULES = 100
+"""Only so many rules are searched for ports."""
 _MAX_ENTRIES = 8
+"""Only so many entries of each rule are searched for ports."""
+
+type _Port = int | str
+"""The number or the name of a port."""
+type _Pairs = dict[tuple[Service, _Port, Service], _Port]
+"""Gives stable's port for a Service of the canary, its port, and a stable Service."""
+
+
+class _Destination(NamedTuple):
+    """Where one entry of a rule leads."""
+
+    role: Role
+    service: Service
+    port: _Port
 
 
 def read_port(entry: WeightedBackend) -> int | str | None:
-    """The number or the name. ``None`` if the entry has no port."""
-    port = (mapping(entry.native.get("service")) or entry.native).get("port")
-    found = port.get("number") or port.get("name") if isinstance(port, Mapping) else port
-    return found if type(found) in {int, str} else None
+    """Returns the number or the name of the entry's port. ``None`` if the entry has no port."""
+    reference = mapping(entry.native.get("service")) or entry.native
+    port = reference.get("port")
+    if isinstance(port, Mapping):
+        port = port.get("number") or port.get("name")
+    return port if type(port) in {int, str} else None
 
 
 def find_port_changes(
     rules: Iterable[Rule], backends: CanaryBackends, services: Mapping[str, ServiceSpec]
 ) -> frozenset[PortChange]:
-    """Two ports correspond if one rule shares its requests between them. Otherwise the stable Service decides.
+    """Returns the ports of the canary's Services for which a stable Service has another number.
 
-    ``services`` are those of the canary's namespace. If they are unknown, the only ports that rules use correspond.
+    ``services`` are those of the canary's namespace, by name. They can be unknown.
     """
-    used = defaultdict[Service, set[int | str]](set)
-    pairs: dict[tuple[Service, int | str, Service], int | str] = {}
+    used = defaultdict[Service, set[_Port]](set)
+    pairs: _Pairs = {}
     for rule in itertools.islice(rules, _MAX_RULES):
-        sides = defaultdict[Role, list[tuple[Service, int | str]]](list)
-        for entry in rule.backends[:_MAX_ENTRIES]:
-            if entry.backend is not None and (port := read_port(entry)) is not None:
-                used[entry.backend.key].add(port)
-                sides[role_of(entry.backend, backends)].append((entry.backend.key, port))
-        for (canary, before), (stable, after) in itertools.product(sides[Role.CANARY], sides[Role.STABLE]):
-            if before == after or (isinstance(after, int) and (canary, before, stable) not in pairs):
-                pairs[canary, before, stable] = after
-    for canary, stable in itertools.product(backends.services, {one.key for one in backends.stable}):
+        destinations = list(_list_destinations(rule, backends))
+        for destination in destinations:
+            used[destination.service].add(destination.port)
+        _add_pairs_of_rule(pairs, destinations)
+
+    for canary, stable in itertools.product(backends.services, {backend.key for backend in backends.stable}):
+        has_one_port_each = len(used[canary]) == len(used[stable]) == 1
         for before in used[canary]:
-            matching = _match_port(before, services.get(canary[1]), services.get(stable[1]))
-            only = min(used[stable]) if len(used[canary]) == len(used[stable]) == 1 else before
-            pairs.setdefault((canary, before, stable), matching or only)
-    changes = (PortChange(*key, after) for key, after in pairs.items() if isinstance(after, int))
-    return frozenset(one for one in changes if one.canary != one.stable and one.before != one.after)
+            by_service = _match_port(before, services.get(canary[1]), services.get(stable[1]))
+            by_use = min(used[stable]) if has_one_port_each else before
+            pairs.setdefault((canary, before, stable), by_service or by_use)
+
+    return frozenset(
+        PortChange(canary, before, stable, after)
+        for (canary, before, stable), after in pairs.items()
+        if isinstance(after, int) and canary != stable and before != after
+    )
+
+
+def _list_destinations(rule: Rule, backends: CanaryBackends) -> Iterator[_Destination]:
+    """Yields the destination of each entry that names a Service and a port."""
+    for entry in rule.backends[:_MAX_ENTRIES]:
+        if entry.backend is not None and (port := read_port(entry)) is not None:
+            yield _Destination(role_of(entry.backend, backends), entry.backend.key, port)
+
+
+def _add_pairs_of_rule(pairs: _Pairs, destinations: list[_Destination]) -> None:
+    """Adds the ports between which one rule shares its requests.
+
+    If any rule uses the same port for both versions, that port stays. Otherwise, the first number of stable applies.
+    """
+    of_canary = [destination for destination in destinations if destination.role is Role.CANARY]
+    of_stable = [destination for destination in destinations if destination.role is Role.STABLE]
+    for canary, stable in itertools.product(of_canary, of_stable):
+        key = (canary.service, canary.port, stable.service)
+        if canary.port == stable.port:
+            pairs[key] = stable.port
+        elif isinstance(stable.port, int):
+            pairs.setdefault(key, stable.port)
 
 
 def _match_port(reference: int | str, canary: ServiceSpec | None, stable: ServiceSpec | None) -> int | str | None:
-    """The port of ``stable`` with the same name, else the same target, else the same number, else its only one."""
+    """Returns the port of ``stable`` for the port ``reference`` of ``canary``. ``None`` if no port fits.
+
+    That is the port with the same name, else the same target, else the same number, else the only one. For example,
+    the canary's port ``http`` is 8080, and stable has ``http`` on 80 and ``admin`` on 8080. Then 8080 becomes 80.
+    """
     if stable is None:
         return None
     own = canary.find_port(reference) if canary else None
     same = stable.find_port(reference)
-    ports = sorted(stable.ports, key=lambda one: one is not same)
-    by_name = (one for one in ports if own and own.name and one.name == own.name)
-    by_target = (one for one in ports if own and one.target == own.target)
-    found = next(itertools.chain(by_name, by_target, ports if same or len(ports) == 1 else ()), None)
-    if found is None:
+    # Among ports that fit equally well, the one that the reference already means comes first.
+    ports = sorted(stable.ports, key=lambda port: port is not same)
+
+    by_name = [port for port in ports if own and own.name and port.name == own.name]
+    by_target = [port for port in ports if own and port.target == own.target]
+    same_or_only = ports if same or len(ports) == 1 else []
+    fitting = by_name or by_target or same_or_only
+    if not fitting:
         return None
-    return reference if found is same else found.number
+    return reference if fitting[0] is same else fitting[0].number
 
 
 def find_stable_port(entry: WeightedBackend, stable: Service, backends: CanaryBackends) -> int | None:
-    """The port that ``entry`` needs when it leads to ``stable``. ``None`` if no other one is known."""
-    wanted = entry.backend and entry.backend.key, read_port(entry), stable
-    return next((one.after for one in backends.port_changes if (one.canary, one.before, one.stable) == wanted), None)
+    """Returns the port that ``entry`` needs when it leads to ``stable``. ``None`` if no other one is known."""
+    if entry.backend is None:
+        return None
+    wanted = (entry.backend.key, read_port(entry), stable)
+    for change in backends.port_changes:
+        if (change.canary, change.before, change.stable) == wanted:
+            return change.after
+    return None
 
 
 def with_port(reference: Mapping[str, object], port: int | None) -> Mapping[str, object]:
-    """The reference with this port, in the form that its kind uses."""
+    """Returns the reference with this port, in the form that its kind uses."""
     if port is None:
         return reference
     return {**reference, "port": {"number": port} if isinstance(reference.get("port"), Mapping) else port}

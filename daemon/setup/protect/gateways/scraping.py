@@ -1,12 +1,17 @@
-"""Finds the series of a canary's gateways in Prometheus, or the monitor that provides them."""
+"""Finds the series of a canary's gateways in Prometheus, or the monitor that provides them.
+
+- Each gateway names a version in its own way: by Service, by port, or by the place of its backend in a route.
+- Envoy Gateway tells the versions apart only if it counts each backend of a rule.
+- The monitor keeps only the request counter of a gateway.
+"""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import yarl
 
-from daemon.model.route import Route, Service
+from daemon.model.route import Route, Service, WeightedBackend
 from daemon.monitoring.request_metrics import gateway_series, traefik_ingresses
 from daemon.monitoring.request_metrics.description import PLACES, Naming, escape, select_place
 from daemon.monitoring.request_metrics.gateway_series import GatewaySeries, Version
@@ -22,23 +27,25 @@ METRICS = {
     Program.ISTIO: gateway_series.ISTIO,
     Program.ENVOY_GATEWAY: gateway_series.ENVOY_GATEWAY,
 }
+"""The request metric of each kind of gateway."""
 
 
 def describe_version(versions: Sequence[frozenset[Service]], routes: Sequence[Route], *, is_stable: bool) -> Version:
-    """``versions``: the Services of canary and stable. Between releases, a route can have only the port of stable."""
-    services = versions[is_stable]
+    """Returns the names by which the routes refer to stable, or to the canary.
+
+    ``versions`` has the Services of the canary, and then those of stable. Each version gets the port names of both,
+    because between releases a route can have only the port of stable.
+    """
+    of_canary = versions[0]
+    of_stable = versions[1]
+    services = of_stable if is_stable else of_canary
     ports = set()
     clusters = set()
-    for route in routes:
-        name = f"{route.ref.kind.lower()}/{route.ref.namespace}/{route.ref.name}"
-        for rule in route.rules:
-            for index, entry in enumerate(rule.backends):
-                if entry.backend is None:
-                    continue
-                if entry.backend.key in versions[0] | versions[1]:
-                    ports.add(text(entry.native.get("port") or at(entry.native, "service", "port", "name")))
-                if entry.backend.key in services:
-                    clusters.add(f"{name}/rule/{rule.index}/backend/{index}")
+    for cluster, service, entry in _list_backends(routes):
+        if service in of_canary or service in of_stable:
+            ports.add(_read_port_name(entry))
+        if service in services:
+            clusters.add(cluster)
     return Version(
         namespace=min(services)[0],
         services={name for _, name in services},
@@ -48,8 +55,26 @@ def describe_version(versions: Sequence[frozenset[Service]], routes: Sequence[Ro
     )
 
 
+def _list_backends(routes: Sequence[Route]) -> Iterator[tuple[str, Service, WeightedBackend]]:
+    """Yields each entry that leads to a Service, after the name of its cluster in Envoy Gateway and that Service.
+
+    The second entry of the first rule of the HTTPRoute ``shop/web`` is ``httproute/shop/web/rule/0/backend/1``.
+    """
+    for route in routes:
+        name = f"{route.ref.kind.lower()}/{route.ref.namespace}/{route.ref.name}"
+        for rule in route.rules:
+            for index, entry in enumerate(rule.backends):
+                if entry.backend is not None:
+                    yield f"{name}/rule/{rule.index}/backend/{index}", entry.backend.key, entry
+
+
+def _read_port_name(entry: WeightedBackend) -> str:
+    """Returns the name of the entry's port. Empty if the entry gives a number, or no port."""
+    return text(entry.native.get("port") or at(entry.native, "service", "port", "name"))
+
+
 def describe_series(gateway: Gateway, canary: Version, stable: Version, routes: Sequence[Route]) -> GatewaySeries:
-    """``routes`` lead to either version."""
+    """Returns the series in which the gateway counts both versions. ``routes`` are those that lead to either one."""
     if gateway.pod.is_on(f"providers.{traefik_ingresses.PROVIDER}"):
         backends = traefik_ingresses.name_backends(routes).items()
         of_stable = {name for name, (_, service) in backends if service in stable.services}
@@ -62,16 +87,21 @@ def describe_series(gateway: Gateway, canary: Version, stable: Version, routes: 
 
 
 def select_scraped(gateway: Gateway, series: GatewaySeries) -> str:
-    """PromQL that has a result if Prometheus scrapes the gateway, even before its first request."""
+    """Returns PromQL that has a result if Prometheus scrapes the gateway, even before its first request."""
     name = escape(at(gateway.pod.document, "metadata", "name"))
-    pods = (select_place(one, gateway.entry.namespace, name) for one in PLACES if one.naming is Naming.POD)
-    return " or ".join((*series.select(stable=True), *(f"up{{{one}}} == 1" for one in pods)))
+    pods = (select_place(place, gateway.entry.namespace, name) for place in PLACES if place.naming is Naming.POD)
+    up_queries = (f"up{{{matchers}}} == 1" for matchers in pods)
+    return " or ".join((*series.select(stable=True), *up_queries))
 
 
 async def tells_versions_apart(prometheus: Endpoint, gateway: Gateway, stable: Version) -> bool:
-    """By default, Envoy Gateway counts all backends of a rule together. True if that is unknown."""
+    """Whether the gateway has a counter for each version. True if that is unknown.
+
+    By default, Envoy Gateway counts all backends of a rule together.
+    """
     if gateway.pod.program is not Program.ENVOY_GATEWAY:
         return True
+
     entry = gateway.entry
     name = at(gateway.pod.document, "metadata", "name")
     url = yarl.URL(f"http://{name}:{entry.port}{entry.path}")
@@ -79,12 +109,13 @@ async def tells_versions_apart(prometheus: Endpoint, gateway: Gateway, stable: V
         metrics = await prometheus.of_pod(entry.namespace, name, url).read_text(["envoy_cluster_"])
     except errors.ExternalError:
         return True
+
     forms = gateway_series.ENVOY_GATEWAY.select(stable)
     return any(re.search(f'^{form.counter}.*"({form.pattern})"', metrics, re.MULTILINE) for form in forms)
 
 
 def build_monitor(gateway: Gateway, scrape_seconds: int) -> dict[str, Any]:
-    """The spec of a PodMonitor. It keeps only the counter, because a gateway can have very many series."""
+    """Returns the spec of a PodMonitor. It keeps only the counter, because a gateway can have very many series."""
     entry = gateway.entry
     pod = gateway.pod
     counter = gateway_series.ENVOY_COUNTERS if pod.program is Program.ENVOY_GATEWAY else METRICS[pod.program].counter
@@ -102,10 +133,25 @@ def build_monitor(gateway: Gateway, scrape_seconds: int) -> dict[str, Any]:
 
 
 def select_port(pod: Mapping[str, Any], container: Mapping[str, Any], port: int) -> dict[str, Any]:
-    """Fields of a PodMonitor's endpoint. Prometheus discovers only the ports that a container declares."""
-    if any(at(one, "containerPort") == port for one in sequence(container.get("ports"))):
+    """Returns the fields with which the endpoint of a PodMonitor scrapes this port.
+
+    Prometheus discovers only the ports that a container declares. For any other port, the fields keep the targets of
+    the container and rewrite their address: for the port 9100, to ``10.0.0.7:9100`` or ``[fd00::7]:9100``.
+    """
+    if any(at(declared, "containerPort") == port for declared in sequence(container.get("ports"))):
         return {"targetPort": port}
-    host = "[$1]" if ":" in text(at(pod, "status", "podIP")) else "$1"
-    address = {"targetLabel": "__address__", "replacement": f"{host}:{port}"}
-    keep = {"action": "keep", "sourceLabels": ["__meta_kubernetes_pod_container_name"], "regex": container["name"]}
-    return {"relabelings": [keep, {"action": "replace", "sourceLabels": ["__meta_kubernetes_pod_ip"], **address}]}
+
+    is_ipv6 = ":" in text(at(pod, "status", "podIP"))
+    host = "[$1]" if is_ipv6 else "$1"
+    keep_container = {
+        "action": "keep",
+        "sourceLabels": ["__meta_kubernetes_pod_container_name"],
+        "regex": container["name"],
+    }
+    set_address = {
+        "action": "replace",
+        "sourceLabels": ["__meta_kubernetes_pod_ip"],
+        "targetLabel": "__address__",
+        "replacement": f"{host}:{port}",
+    }
+    return {"relabelings": [keep_container, set_address]}
