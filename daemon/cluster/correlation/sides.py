@@ -1,7 +1,9 @@
 """Decides whether an alert about a release means its canary or its stable version.
 
-Each label can be a clue. The most exact clue decides, and a vaguer one cannot overrule it. If two are equally exact,
-stable wins, because Pullback does not guess (invariant 4).
+- Each label can be a clue for one of the two.
+- The most exact clue decides, and a vaguer one cannot overrule it.
+- If two clues are equally exact, stable wins, because Pullback does not guess (invariant 4).
+- An alert without a clue is about the whole application.
 
 For example, ``canary="cart"`` overrules ``channel="stable"``, and ``pod="cart-primary-…"`` overrules both.
 """
@@ -20,6 +22,8 @@ from daemon.traffic.routing.backends import base_name
 
 
 class Exactness(enum.IntEnum):
+    """How exactly a label tells the canary from stable. The vaguest comes first."""
+
     NONE = enum.auto()
     """A name that both versions can have, such as that of a stable Service with the name of the application."""
     WORD = enum.auto()
@@ -29,40 +33,66 @@ class Exactness(enum.IntEnum):
     ROLE = enum.auto()
     """A word for a role in a label for roles, which the pods do not confirm: ``track="stable"``."""
     PODS = enum.auto()
-    """The cluster shows that it fits the pods of only one version: their name, Service, version or label."""
+    """A value that the cluster shows to fit the pods of only one version: their name, Service, version or label."""
 
 
 class Clue(NamedTuple):
+    """One label that points to the canary or to stable."""
+
     role: Role
     exactness: Exactness
     label: str
-    """With its value, for people."""
+    """The label with its value, as a message shows it."""
 
 
 def decide(clues: Iterable[Clue]) -> Clue | None:
-    """``None`` if the alert is about the whole application."""
+    """Returns the clue that decides, or ``None`` if the alert is about the whole application."""
     return max(clues, key=lambda clue: (clue.exactness, clue.role is Role.STABLE), default=None)
 
 
 def read_names(identity: CanaryIdentity, sides: Mapping[Reference, Side | None]) -> Iterator[Clue]:
-    """The clues in labels that name an object. ``sides`` says what each name means in this release."""
-    # With its label `canary`, ingress-nginx reports the Service of the main Ingress in `service`.
-    has_backend = any(reference.kind is Kind.BACKEND and side is Side.CANARY for reference, side in sides.items())
+    """Yields the clues in labels that name an object. ``sides`` says what each name means in this release."""
+    has_canary_backend = any(
+        reference.kind is Kind.BACKEND and side is Side.CANARY for reference, side in sides.items()
+    )
     for reference, side in sides.items():
+        if clue := _read_name(identity, reference, side, has_canary_backend=has_canary_backend):
+            yield clue
+
+
+def _read_name(
+    identity: CanaryIdentity, reference: Reference, side: Side | None, *, has_canary_backend: bool
+) -> Clue | None:
+    """Returns the clue in one label that names an object, or ``None`` if the label has none."""
+    if has_pod_hash(identity, reference, side):
+        return _read_pod_hash(identity, reference)
+
+    if side is Side.CANARY:
+        return Clue(Role.CANARY, _rate_name_of_canary(reference), str(reference))
+
+    if side is Side.STABLE:
         # The evaluation of the alert compares these labels with the version of the canary.
-        is_compared = reference.label in ALERT_VERSION_LABELS and identity.has_version
-        if has_pod_hash(identity, reference, side):
-            if identity.pod_hash.startswith(reference.pod_hash):
-                yield Clue(Role.CANARY, Exactness.PODS, str(reference))
-            elif identity.stable_pod_hash.startswith(reference.pod_hash):
-                yield Clue(Role.STABLE, Exactness.PODS, str(reference))
-        elif side is Side.CANARY:
-            yield Clue(Role.CANARY, _rate_name_of_canary(reference), str(reference))
-        elif side is Side.STABLE and not is_compared and not (has_backend and reference.kind is Kind.SERVICE):
-            yield Clue(Role.STABLE, Exactness.PODS, str(reference))
-        elif side is Side.STABLE_OR_BOTH and (reference.kind is Kind.BACKEND or reference.position):
-            # The backend of a gateway is the Service itself, whatever else has its name.
-            yield Clue(Role.STABLE, Exactness.ROLE, str(reference))
+        is_compared_later = reference.label in ALERT_VERSION_LABELS and identity.has_version
+        # With its label `canary`, ingress-nginx reports the Service of the main Ingress in `service`.
+        is_main_service = has_canary_backend and reference.kind is Kind.SERVICE
+        return None if is_compared_later or is_main_service else Clue(Role.STABLE, Exactness.PODS, str(reference))
+
+    if side is Side.STABLE_OR_BOTH and (reference.kind is Kind.BACKEND or reference.position):
+        # The backend of a gateway is the Service itself, whatever else has its name.
+        return Clue(Role.STABLE, Exactness.ROLE, str(reference))
+    return None
+
+
+def _read_pod_hash(identity: CanaryIdentity, reference: Reference) -> Clue | None:
+    """Returns the clue in the hash of a ReplicaSet, or ``None`` if neither version has that hash.
+
+    A truncated pod name has only the beginning of the hash, so ``7c9d`` means the pods with ``7c9d8f6b5``.
+    """
+    if identity.pod_hash.startswith(reference.pod_hash):
+        return Clue(Role.CANARY, Exactness.PODS, str(reference))
+    if identity.stable_pod_hash.startswith(reference.pod_hash):
+        return Clue(Role.STABLE, Exactness.PODS, str(reference))
+    return None
 
 
 def has_pod_hash(identity: CanaryIdentity, reference: Reference, side: Side | None) -> bool:
@@ -82,34 +112,72 @@ def _rate_name_of_canary(reference: Reference) -> Exactness:
 def read_values(
     identity: CanaryIdentity, subject: Subject, reader: LabelReader, selected: Collection[str] = ()
 ) -> Iterator[Clue]:
-    """The clues in labels of pods, and in words for a role. ``selected`` are the labels of the expression."""
+    """Yields the clues in labels of pods, and in words for a role. ``selected`` are the labels of the expression."""
     own_names = {identity.ref.name, *identity.versions, *identity.applications}
     for label, value in subject.own_labels.items():
-        text = f'{label}="{value}"'
-        kind = reader.kind(label)
-        role = reader.role(label, value)
-        is_on_canary = read_value(identity.pod_labels, label) == value
+        rating = _rate_value(
+            identity, subject, reader, label, is_own_name=value in own_names, is_selected=label in selected
+        )
+        if rating is not None:
+            role, exactness = rating
+            yield Clue(role, exactness, f'{label}="{value}"')
+
+
+def _rate_value(
+    identity: CanaryIdentity, subject: Subject, reader: LabelReader, label: str, *, is_own_name: bool, is_selected: bool
+) -> tuple[Role, Exactness] | None:
+    """Returns the version to which the value of one label points, and how exactly. ``None`` if it points to neither.
+
+    ``is_own_name`` says that the value is the name of the canary, of its application or of its version.
+
+    For example, the canary pods have ``color=green``, and the stable pods have ``color=blue``:
+
+        color="green"       CANARY   PODS
+        color="blue"        STABLE   PODS
+        track="stable"      STABLE   ROLE
+        channel="stable"    STABLE   WORD
+    """
+    value = subject.own_labels[label]
+    kind = reader.kind(label)
+    is_on_canary = read_value(identity.pod_labels, label) == value
+
+    # A label that differs between the pods of the two versions is the best clue, unless it names an object.
+    # Under Flagger, `app` names both the canary pods and the application.
+    is_name = is_own_name if kind is Kind.WORKLOAD else kind not in {None, Kind.OTHER}
+    if not is_name:
         stable_value = read_value(identity.stable_labels, label)
-        # Under Flagger, `app` names both the canary pods and the application.
-        is_name = kind not in {None, Kind.OTHER} and (kind is not Kind.WORKLOAD or value in own_names)
-        if value == stable_value and not is_name:
-            yield Clue(Role.STABLE, Exactness.PODS, text)
-        elif is_on_canary and stable_value and not is_name:
-            yield Clue(Role.CANARY, Exactness.PODS, text)
-        elif is_on_canary and role is Role.CANARY:
-            yield Clue(Role.CANARY, Exactness.ROLE, text)  # the stable pods can have a copy of this label
-        elif (label, value) == ("canary", "true"):
-            yield Clue(Role.CANARY, Exactness.ROLE if is_on_canary or label in selected else Exactness.WORD, text)
-        elif is_on_canary or value in own_names:
-            continue
-        elif label == subject.stable_label:
-            yield Clue(Role.STABLE, Exactness.ROLE, text)
-        elif role and (exactness := _rate_word(label, value, kind, is_selected=label in selected)) > Exactness.NONE:
-            yield Clue(role, exactness, text)
+        if value == stable_value:
+            return Role.STABLE, Exactness.PODS
+        if is_on_canary and stable_value:
+            return Role.CANARY, Exactness.PODS
+
+    role = reader.role(label, value)
+    if is_on_canary and role is Role.CANARY:
+        return Role.CANARY, Exactness.ROLE  # the stable pods can have a copy of this label
+    if label == "canary" and value == "true":
+        return Role.CANARY, Exactness.ROLE if is_on_canary or is_selected else Exactness.WORD
+    if is_on_canary or is_own_name:
+        return None
+
+    # What is left can only be a word for a role that the pods do not confirm.
+    if label == subject.stable_label:
+        return Role.STABLE, Exactness.ROLE
+    if role is None:
+        return None
+    exactness = _rate_word(label, value, kind, is_selected=is_selected)
+    return None if exactness is Exactness.NONE else (role, exactness)
 
 
 def _rate_word(label: str, word: str, kind: Kind | None, *, is_selected: bool) -> Exactness:
-    """A word counts for more if the expression selects it, because it is then no constant of the rule."""
+    """Returns how exactly a word for a role tells the versions apart.
+
+    A word counts for more if the expression selects it, because it is then no constant of the rule:
+
+                             In the alert   In the expression
+        slot="primary"       ROLE           ROLE
+        channel="stable"     WORD           ROLE
+        channel="primary"    NONE           WORD
+    """
     is_mesh_revision = label == "revision"
     if not is_mesh_revision and (kind not in {None, Kind.OTHER} or roles.is_label_for_roles(label)):
         return Exactness.ROLE
