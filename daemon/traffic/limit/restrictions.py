@@ -1,4 +1,10 @@
-"""The restriction that each feature states. All follow from stored objects, so every replica and command agrees."""
+"""The restriction that each feature states. ``traffic_limit`` combines them into the limit of a canary.
+
+- Each feature has one function, which yields nothing if the feature does not restrict the canary.
+- All restrictions follow from stored objects, so every replica and command agrees.
+- A restriction without a ``max_weight`` keeps the weight at which it began.
+- A restriction with ``max_weight=FULL_PERCENT`` lowers no weight. It only closes gates or opt-in rules.
+"""
 
 import dataclasses
 import datetime
@@ -21,25 +27,31 @@ _HOLD_ENDS = {
     Cause.NO_SAMPLE: "when Pullback has read its requests, or after two minutes",
     Cause.RETURN: "after a minute without harm",
 }
+"""For each cause of a hold, the words that complete the sentence "The release continues"."""
 _BEFORE_PODS = frozenset({CanaryPhase.FAILED, CanaryPhase.WAITING, CanaryPhase.PROGRESSING})
+"""The phases of Flagger in which a deployment can open opt-in rules before the canary has a ready pod."""
 _STUCK_ENDS = "when its pods answer again, and is rolled back if they become and stay unready"
+"""When the release continues after a strike for stuck pods."""
 _KEPT_STRIKE_ENDS = (
     "after a minute, if the service is well. It keeps its weight, because stable has too few ready pods for more"
     " requests. More harm rolls it back"
 )
+"""When the release continues after a strike that moves no requests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class LimitFacts:
+    """Everything that the restrictions of one canary depend on."""
+
     canary: Canary
     weight: float | None = None
     rollback: str | None = None
     """The name of the active rollback."""
     profile: GateProfile | None = None
     record: CanaryRevision | None = None
-    """That of the canary's pod template."""
+    """The record of the canary's pod template."""
     stable: Workload | None = None
-    """With only those ready pods that its routes reach."""
+    """The stable workload, with only those ready pods that its routes reach."""
     is_new_version: bool = False
     is_finishing: bool = False
     """Without a controller: the stable Deployment takes over the revision."""
@@ -60,6 +72,7 @@ class LimitFacts:
 
 
 def state_all(facts: LimitFacts) -> Iterator[Restriction]:
+    """The restrictions of all features."""
     for state in (_of_rollback, _of_person, _of_alerts, _of_hold, _of_verdict, _of_checks, _of_stage, _of_promotion):
         yield from state(facts)
     yield from _of_probes(facts)
@@ -79,11 +92,13 @@ def _of_rollback(facts: LimitFacts) -> Iterator[Restriction]:
 
 
 def _of_person(facts: LimitFacts) -> Iterator[Restriction]:
+    """The restrictions of a person: the pause of this canary, and the freeze of its namespace."""
     canary = facts.canary
     if canary.paused:
         person = canary.paused_by or "a person (annotation pullback.dev/paused)"
         reason = f": {canary.paused_reason}" if canary.paused_reason else ""
         yield Restriction(Cause.PERSON, canary.release, f"paused by {person}{reason}", "when a person resumes it")
+
     if (freeze := canary.freeze) is not None and freeze.holds:
         yield Restriction(
             Cause.PERSON,
@@ -97,102 +112,132 @@ def _of_person(facts: LimitFacts) -> Iterator[Restriction]:
 
 
 def describe_freeze_breach(facts: LimitFacts) -> str:
-    """Invariant 33. Without a router, the share of the pods also changes when stable scales or loses a pod."""
+    """How a version has got more users than its freeze allows (invariant 33). Empty if none has.
+
+    Without a router, the share of the pods also changes when stable scales or loses a pod. So a canary that was frozen
+    at 20% may then have up to 40%.
+    """
     canary = facts.canary
-    freeze = facts.canary.freeze
-    weight = facts.weight or 0.0
+    freeze = canary.freeze
     if freeze is None:
         return ""
     if freeze.is_stable_replaced:
         return "another version has become stable"
+
     has_pods = facts.workload is None or facts.workload.can_serve
     if not (freeze.holds and freeze.waits and has_pods) or freeze.share is None:
         return ""
-    if exceeds(weight, freeze.share.weight * (1 if canary.has_router else 2)):
+
+    weight = facts.weight or 0.0
+    tolerated_weight = freeze.share.weight * (1 if canary.has_router else 2)
+    if exceeds(weight, tolerated_weight):
         return f"the canary has {weight:g}%, and had {freeze.share.weight:g}% when the freeze began"
-    # A controller moves its rules, and gives them all one weight.
-    is_compared = freeze.allows_no_users or not canary.has_controller
+
+    if canary.has_controller and not freeze.allows_no_users:
+        return ""  # a controller moves its rules, and gives them all one weight
     raised = [name for name, percent in facts.rules.items() if exceeds(percent, freeze.share.rules.get(name, 0.0))]
-    return f"{raised[0]} gives the canary more users than when the freeze began" if raised and is_compared else ""
+    return f"{raised[0]} gives the canary more users than when the freeze began" if raised else ""
 
 
 def _of_alerts(facts: LimitFacts) -> Iterator[Restriction]:
-    """An alert that has outlived its rollback undoes no weight of a pipeline: a person can have found it wrong."""
+    """The restriction of the alerts that pause the release.
+
+    An alert that has outlived its rollback undoes no weight of a pipeline: a person can have found it wrong.
+    """
     canary = facts.canary
-    alerts = facts.canary.active_alert_pauses
+    alerts = canary.active_alert_pauses
     if not alerts:
         return
-    names = ", ".join(f"{one.alertname} since {one.starts_at:%H:%M:%SZ}" for one in alerts)
-    is_own = any(one.revision == canary.revision for one in alerts)
+
+    names = ", ".join(f"{alert.alertname} since {alert.starts_at:%H:%M:%SZ}" for alert in alerts)
+    is_about_revision = any(alert.revision == canary.revision for alert in alerts)
+    keeps_weight = is_about_revision or not canary.is_by_pipeline
     yield Restriction(
         Cause.ALERT,
         canary.release,
         f"waiting for alerts to end: {names}",
         "when the alert ends",
-        max_weight=None if is_own or not canary.is_by_pipeline else FULL_PERCENT,
-        since=min(one.starts_at for one in alerts),
+        max_weight=None if keeps_weight else FULL_PERCENT,
+        since=min(alert.starts_at for alert in alerts),
     )
 
 
 def _of_hold(facts: LimitFacts) -> Iterator[Restriction]:
-    hold = facts.canary.hold
+    """The restriction of the hold that the detection has stored on the canary."""
+    canary = facts.canary
+    hold = canary.hold
     if hold is None:
         return
+
     cause = Cause.NO_READY_POD if hold.has_no_ready_pod else hold.cause
-    own_ends = _STUCK_ENDS if hold.has_stuck_pods else ""
     if cause is Cause.STRIKE and hold.keeps_weight:
-        yield Restriction(cause, hold.release, hold.evidence, own_ends or _KEPT_STRIKE_ENDS, since=hold.since)
+        ends = _STUCK_ENDS if hold.has_stuck_pods else _KEPT_STRIKE_ENDS
+        yield Restriction(cause, hold.release, hold.evidence, ends, since=hold.since)
         return
-    max_weight = 0.0 if hold.takes_traffic else hold.limit
-    closes_opt_in = hold.takes_traffic
-    if cause is Cause.STRIKE and facts.canary.strikes_at_first_step:
-        max_weight = facts.canary.first_weight
+
+    if cause is Cause.STRIKE and canary.strikes_at_first_step:
+        max_weight = canary.first_weight
         # Without the requests of a header or mirror rule, the Rollout's own check would see no harm, and pass.
-        closes_opt_in = facts.canary.progress is None or not facts.canary.progress.has_checks_left
+        closes_opt_in = canary.progress is None or not canary.progress.has_checks_left
+    else:
+        max_weight = 0.0 if hold.takes_traffic else hold.limit
+        closes_opt_in = hold.takes_traffic
+
+    is_limited_return = cause is Cause.RETURN and hold.limit is not None
     yield Restriction(
         cause,
         hold.release,
         hold.evidence,
-        own_ends or _HOLD_ENDS[cause],
+        _STUCK_ENDS if hold.has_stuck_pods else _HOLD_ENDS[cause],
         max_weight=max_weight,
         closes_opt_in=closes_opt_in,
-        closes_gates=cause is not Cause.RETURN or hold.limit is None,
+        closes_gates=not is_limited_return,
         since=hold.since,
     )
 
 
 def _of_verdict(facts: LimitFacts) -> Iterator[Restriction]:
-    """The gates do not wait for the annotation of the hold, because the API server can refuse that write."""
+    """The restriction of a suspicion whose hold is not stored yet.
+
+    The gates do not wait for the annotation of the hold, because the API server can refuse that write.
+    """
     if facts.suspicion and facts.canary.current_hold is None:
         ends = _HOLD_ENDS[Cause.SUSPICION]
         yield Restriction(Cause.SUSPICION, facts.canary.release, facts.suspicion, ends, max_weight=FULL_PERCENT)
 
 
 def _of_probes(facts: LimitFacts) -> Iterator[Restriction]:
-    """It only closes the gates. A weight that a pipeline sets without asking ends the probes, and stays."""
+    """The restriction with which the first users wait for the probes.
+
+    It only closes the gates. A weight that a pipeline sets without asking ends the probes, and stays.
+    """
     if facts.probe_wait:
         ends = "when the probes end, or is rolled back if they keep failing"
         yield Restriction(Cause.PENDING_CHECK, facts.canary.release, facts.probe_wait, ends, max_weight=FULL_PERCENT)
 
 
 def _of_checks(facts: LimitFacts) -> Iterator[Restriction]:
+    """The restrictions of the checks in the canary's profile."""
     canary = facts.canary
     profile = facts.profile
-    record = facts.record
     if profile is None:
         return
-    if asks_for_checks(canary) and canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}:
-        # At the start of a retry, the record has still ended.
-        state = _of_next_commit if facts.is_template_replaced else _of_results
-        yield from state(facts, profile)
-    elif record is None or not record.is_ended:
-        yield from _of_results(facts, profile)
+
+    is_analysed = canary.phase in {CanaryPhase.PROGRESSING, CanaryPhase.WAITING_PROMOTION}
+    flagger_asks = asks_for_checks(canary) and is_analysed
+    has_ended = facts.record is not None and facts.record.is_ended
+    if flagger_asks and facts.is_template_replaced:
+        yield from _of_next_commit(facts, profile)
+    elif flagger_asks or not has_ended:  # at the start of a retry, the record has still ended
+        yield from _of_first_checks(facts, profile)
+        yield from _of_success_criteria(facts, profile)
 
 
 def _of_next_commit(facts: LimitFacts, profile: GateProfile) -> Iterator[Restriction]:
-    """The pods of a commit during a release would get its weight until Flagger's next interval, which sets 0% too.
+    """The restriction of a version that is deployed during a release, and that Flagger has not noticed yet.
 
-    If the commit brings the stable version back, Flagger starts no analysis, and that version needs no checks.
+    Its pods would get the weight of that release until Flagger's next interval, which sets 0% too. If the commit brings
+    the stable version back, Flagger starts no analysis, and that version needs no checks.
     """
     canary = facts.canary
     workload = facts.workload
@@ -210,30 +255,63 @@ def _of_next_commit(facts: LimitFacts, profile: GateProfile) -> Iterator[Restric
         )
 
 
-def _of_results(facts: LimitFacts, profile: GateProfile) -> Iterator[Restriction]:
-    """Opt-in rules reach a revision as soon as it has pods, so they stay closed until its first checks have passed."""
+def _of_first_checks(facts: LimitFacts, profile: GateProfile) -> Iterator[Restriction]:
+    """A restriction for each check before the first request that has failed, or has not passed yet.
+
+    Opt-in rules reach a revision as soon as it has pods, so they stay closed until its first checks have passed.
+    """
     canary = facts.canary
     record = facts.record
-    checks, failed = (record.checks, find_failed_first_checks(record)) if record is not None else ((), set())
-    restrict = functools.partial(Restriction, release=canary.release, ends="when the check passes", closes_gates=False)
-    closes = not facts.weight or (record is not None and not all(copy.is_weights for copy in record.closed_rules))
+    failed = find_failed_first_checks(record) if record is not None else set()
+    has_closed_opt_in = record is not None and not all(rule.is_weights for rule in record.closed_rules)
+    closes_opt_in = not facts.weight or has_closed_opt_in
     runs_checks = not canary.has_controller or (asks_for_checks(canary) and not facts.weight)
+
     for name in find_unpassed(canary, profile, record):
         if name in failed and asks_for_checks(canary) and not canary.weight_steps:
             # Without the webhook pre-rollout, Flagger has begun an A/B test before the result.
-            yield restrict(
-                Cause.FAILED_CHECK, detail=f"the check {name} has failed", max_weight=0.0, closes_opt_in=True
-            )
+            yield _of_failed_check(canary, name, max_weight=0.0, closes_opt_in=True)
         elif name in failed:
-            yield restrict(Cause.FAILED_CHECK, detail=f"the check {name} has failed", closes_opt_in=closes)
-        elif closes and runs_checks and facts.is_new_version:
-            detail = f"the check {name} has not passed yet"
-            yield restrict(Cause.PENDING_CHECK, detail=detail, max_weight=FULL_PERCENT, closes_opt_in=True)
-    decided = (one for one in checks if one.gate != DETECTION_GATE and one.state is not CheckState.UNDECIDED)
-    latest = {one.name: one for one in sorted(decided, key=lambda one: one.at)}
-    for check in filter(None, map(latest.get, profile.rollout)):
-        if check.state is CheckState.FAILED and facts.weight:
-            yield restrict(Cause.FAILED_CHECK, detail=f"the check {check.name} has failed")
+            yield _of_failed_check(canary, name, closes_opt_in=closes_opt_in)
+        elif closes_opt_in and runs_checks and facts.is_new_version:
+            yield _of_pending_check(canary, name)
+
+
+def _of_success_criteria(facts: LimitFacts, profile: GateProfile) -> Iterator[Restriction]:
+    """A restriction for each success criterion whose latest result is a failure, while the canary has a weight."""
+    checks = facts.record.checks if facts.record is not None else ()
+    decided = (check for check in checks if check.gate != DETECTION_GATE and check.state is not CheckState.UNDECIDED)
+    latest = {check.name: check for check in sorted(decided, key=lambda check: check.at)}
+    for name in profile.rollout:
+        has_failed = name in latest and latest[name].state is CheckState.FAILED
+        if has_failed and facts.weight:
+            yield _of_failed_check(facts.canary, name)
+
+
+def _of_failed_check(
+    canary: Canary, name: str, *, max_weight: float | None = None, closes_opt_in: bool = False
+) -> Restriction:
+    return Restriction(
+        cause=Cause.FAILED_CHECK,
+        release=canary.release,
+        detail=f"the check {name} has failed",
+        ends="when the check passes",
+        max_weight=max_weight,
+        closes_opt_in=closes_opt_in,
+        closes_gates=False,
+    )
+
+
+def _of_pending_check(canary: Canary, name: str) -> Restriction:
+    return Restriction(
+        cause=Cause.PENDING_CHECK,
+        release=canary.release,
+        detail=f"the check {name} has not passed yet",
+        ends="when the check passes",
+        max_weight=FULL_PERCENT,
+        closes_opt_in=True,
+        closes_gates=False,
+    )
 
 
 def asks_for_checks(canary: Canary) -> bool:
@@ -245,30 +323,37 @@ def asks_for_checks(canary: Canary) -> bool:
 
 
 def find_unpassed(canary: Canary, profile: GateProfile, record: CanaryRevision | None) -> list[str]:
-    """Flagger's ``pre-rollout`` also opens for checks without a result, so its answer proves nothing."""
+    """The names of the checks that the revision must still pass before its first request.
+
+    Without a controller, gates that have opened are enough. Flagger's ``pre-rollout`` also opens for checks without a
+    result, so its answer proves nothing.
+    """
     if record is None:
         return list(profile.first_checks)
     if find_acceptance(record) is not None and not canary.has_controller:
         return []
+
     # An undo has served before. Only the checks of its new pods can stop it (invariant 15).
     names = profile.pre_rollout if record.milestones.is_undo and canary.has_controller else profile.first_checks
-    passed = {one.name for one in record.checks if one.state is CheckState.PASSED}
+    passed = {check.name for check in record.checks if check.state is CheckState.PASSED}
     return [name for name in names if name not in passed]
 
 
 def find_failed_first_checks(record: CanaryRevision) -> set[str]:
+    """The names of the checks that have failed at a gate before the first weight."""
     return {
         check.name for check in record.checks if check.state is CheckState.FAILED and check.gate in ACCEPTANCE_GATES
     }
 
 
 def find_acceptance(record: CanaryRevision) -> datetime.datetime | None:
-    """When the gates before the first weight had all opened."""
-    opened = [one.at for one in map(record.gate, ACCEPTANCE_GATES) if one is not None and one.opened]
-    return max(opened) if len(opened) == len(ACCEPTANCE_GATES) else None
+    """When the gates before the first weight had all opened. None if one of them is not open."""
+    opened_at = [gate.at for gate in map(record.gate, ACCEPTANCE_GATES) if gate is not None and gate.opened]
+    return max(opened_at) if len(opened_at) == len(ACCEPTANCE_GATES) else None
 
 
 def _of_stage(facts: LimitFacts) -> Iterator[Restriction]:
+    """The restriction of a profile with ``enforce``: no other client may raise the weight of the stage driver."""
     canary = facts.canary
     is_enforced = canary.stage_driven and facts.profile is not None and facts.profile.enforce
     if is_enforced and canary.revision and not canary.is_way_back:
@@ -284,7 +369,9 @@ def _of_stage(facts: LimitFacts) -> Iterator[Restriction]:
 
 
 def _of_promotion(facts: LimitFacts) -> Iterator[Restriction]:
-    """The canary's pods end with the promotion, so a rule that still names the canary would lead to no pods.
+    """The restriction that closes opt-in rules from a promotion until the next revision has pods.
+
+    The canary's pods end with the promotion, so a rule that still names the canary would lead to no pods.
 
     Flagger leaves the opt-in rules of other route objects as they are. If it skips the analysis, as in a revert, it
     removes the pods without the phase ``Finalising``. The next deployment opens those rules before it has pods.
@@ -300,11 +387,16 @@ def _of_promotion(facts: LimitFacts) -> Iterator[Restriction]:
     )
     if facts.is_finished:
         yield restrict("stable runs this version", max_weight=0.0)
-    elif not canary.webhook_types:
         return
-    elif canary.phase is CanaryPhase.FINALISING or (canary.phase is CanaryPhase.SUCCEEDED and facts.is_reached):
+    if not canary.webhook_types:
+        return
+
+    is_reached_after_promotion = canary.phase is CanaryPhase.SUCCEEDED and facts.is_reached
+    skips_analysis = canary.skips_analysis or canary.analysis_skipped is not None
+    is_reached_before_pods = facts.is_reached and canary.phase in _BEFORE_PODS and not facts.weight
+    if canary.phase is CanaryPhase.FINALISING or is_reached_after_promotion:
         yield restrict("stable runs this version", max_weight=FULL_PERCENT)
-    elif canary.is_under_analysis and (canary.skips_analysis or canary.analysis_skipped is not None):
+    elif canary.is_under_analysis and skips_analysis:
         yield restrict("Flagger promotes this version without an analysis", max_weight=FULL_PERCENT)
-    elif facts.is_reached and canary.phase in _BEFORE_PODS and not facts.weight:
+    elif is_reached_before_pods:
         yield restrict("the canary has no ready pod", ends="when a pod is ready", max_weight=FULL_PERCENT)
