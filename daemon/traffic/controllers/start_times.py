@@ -1,12 +1,11 @@
 """Corrects the time at which the analysis of a revision has started. Earlier alerts do not roll the revision back.
 
-The time of a controller can be too early: it stays when a new revision replaces one that is still analysed. An estimate
-from ``managedFields`` can be too late: it changes with every write, also one of ``replicas``.
-
-A controller whose clock is behind also states too early a time. The write that begins or ends a release shows by how
-much. Later writes change nothing, so neither a slow one nor a clock that has jumped can look like a new analysis.
-
-An analysis has started before a replica observes it, whatever the clock of a controller or an API server says.
+- The time of a controller can be too early: it stays when a new revision replaces one that is still analysed.
+- A controller whose clock is behind also states too early a time. The write that begins or ends a release shows by how
+  much.
+- Later writes change nothing, so neither a slow one nor a clock that has jumped can look like a new analysis.
+- An estimate from ``managedFields`` can be too late: it changes with every write, also one of ``replicas``.
+- An analysis has started before a replica observes it, whatever the clock of a controller or an API server says.
 """
 
 import dataclasses
@@ -17,60 +16,102 @@ from daemon.model.canary import Canary, Workload
 from daemon.model.revision import CanaryRevision, RevisionPhase, newest
 
 _MAX_LEAD = datetime.timedelta(seconds=2)
-"""Pullback knows the time of the API server only to about a second."""
+"""How far a start may lie in the future. Pullback knows the time of the API server only to about a second."""
 _MOMENT = datetime.timedelta(milliseconds=1)
-"""Kubernetes states its times in whole seconds. This puts two deployments of one second in order."""
+"""The distance that puts two deployments of one second in order. Kubernetes states its times in whole seconds."""
 
 
 def correct_analysis_start(canary: Canary, known: Canary, now: datetime.datetime) -> Canary:
-    """The analysis of a new revision starts when this replica observes it. ``known`` is the earlier observation."""
+    """The canary with its start corrected by ``known``, which is this replica's earlier observation of it.
+
+    The analysis of a revision that replaces another one starts when this replica observes it. If that is at 12:10, and
+    the controller still states the 12:00 of the replaced revision, the start is 12:10.
+    """
     if not known.revision:
         return canary
-    started_at = canary.analysis_started_at
-    if started_at is not None and known.is_releasing != canary.is_releasing:
-        started_at += canary.clock_lag
-        canary = with_start(canary, started_at)
-    if (known.revision, known.config_hash) == (canary.revision, canary.config_hash):
-        known_start = known.analysis_started_at
-        is_same_analysis = known.is_releasing and canary.is_releasing and known.analysis_id == canary.analysis_id
-        if started_at is not None and known_start is not None and (is_same_analysis or known_start > started_at):
-            return dataclasses.replace(canary, analysis_started_at=known_start)
-        return canary
+    canary = _add_clock_lag(canary, known)
+
+    is_same_release = (known.revision, known.config_hash) == (canary.revision, canary.config_hash)
+    if is_same_release:
+        return _keep_known_start(canary, known)
+
     if known.is_under_analysis and canary.is_under_analysis:
+        started_at = canary.analysis_started_at
         later = now if started_at is None else max(started_at, now)
         return dataclasses.replace(canary, analysis_started_at=later)
     return canary
 
 
+def _add_clock_lag(canary: Canary, known: Canary) -> Canary:
+    """Moves the start by the lag of the controller's clock, if a release has just begun or ended.
+
+    If the controller states 12:00, and the API server has stored that write at 12:03, the start is 12:03.
+    """
+    started_at = canary.analysis_started_at
+    if started_at is None or known.is_releasing == canary.is_releasing:
+        return canary
+    return with_start(canary, started_at + canary.clock_lag)
+
+
+def _keep_known_start(canary: Canary, known: Canary) -> Canary:
+    """Keeps the known start while the same analysis runs. Another analysis of the release can only make it later."""
+    started_at = canary.analysis_started_at
+    known_start = known.analysis_started_at
+    if started_at is None or known_start is None:
+        return canary
+
+    is_same_analysis = known.is_releasing and canary.is_releasing and known.analysis_id == canary.analysis_id
+    if is_same_analysis or known_start > started_at:
+        return dataclasses.replace(canary, analysis_started_at=known_start)
+    return canary
+
+
 def use_recorded_start(canary: Canary, revisions: Iterable[CanaryRevision]) -> Canary:
-    """Another replica can have observed the start, and written it to the record of the revision."""
+    """The canary with the start that another replica has observed, and written to the record of the revision.
+
+    An estimate can be too late, so the earliest start counts. The time of a controller can be too early, so the latest
+    start counts.
+    """
     started_at = canary.analysis_started_at
     if started_at is None:
         return canary
-    records = [one for one in revisions if one.revision == canary.revision]
-    if canary.is_start_estimated or not canary.has_controller:
+    records = [record for record in revisions if record.revision == canary.revision]
+
+    is_estimate = canary.is_start_estimated or not canary.has_controller
+    if is_estimate:
+        if canary.revision == canary.promoted_revision:
+            return canary
         # A record that has ended belongs to an earlier release of the same pod template.
-        starts = (one.started_at for one in records if one.phase is RevisionPhase.ANALYSING)
-        is_promoted = canary.revision == canary.promoted_revision
-        return canary if is_promoted else with_start(canary, min([started_at, *filter(None, starts)]))
+        running = [record for record in records if record.phase is RevisionPhase.ANALYSING]
+        return with_start(canary, min([started_at, *_list_starts(running)]))
+
     if not canary.is_under_analysis:
         return canary
-    return with_start(canary, max([started_at, *(one.started_at for one in records if one.started_at)]))
+    return with_start(canary, max([started_at, *_list_starts(records)]))
+
+
+def _list_starts(records: Iterable[CanaryRevision]) -> list[datetime.datetime]:
+    return [record.started_at for record in records if record.started_at is not None]
 
 
 def restart_after_return(canary: Canary, workload: Workload | None, revisions: Sequence[CanaryRevision]) -> Canary:
-    """Without a controller, a pod template that returns after another one starts a new analysis.
+    """The canary with a new start if it has no controller, and its pod template has returned after another one.
 
-    ``helm upgrade --rollback-on-failure`` can restore it before its record has ended. With the start of that record,
-    the failed revision would stay the newest one for ever.
+    ``helm upgrade --rollback-on-failure`` can restore a template before its record has ended. With the start of that
+    record, the failed revision would stay the newest one for ever. If A starts at 12:00, B replaces it at 12:10, and
+    Helm restores A at 12:15, the analysis of A starts at 12:15.
     """
     if canary.has_controller or workload is None or workload.template_hash != canary.revision:
         return canary
+
     other = newest(record for record in revisions if record.revision != canary.revision and record.started_at)
-    replaced_at = other.started_at if other is not None else None
     started_at = canary.analysis_started_at
+    replaced_at = other.started_at if other is not None else None
     returned_at = workload.template_changed_at
-    if started_at and replaced_at and returned_at and started_at < replaced_at <= returned_at:
+    if started_at is None or replaced_at is None or returned_at is None:
+        return canary
+
+    if started_at < replaced_at <= returned_at:
         return with_start(canary, max(returned_at, replaced_at + _MOMENT))
     return canary
 
@@ -78,9 +119,11 @@ def restart_after_return(canary: Canary, workload: Workload | None, revisions: S
 def limit_start(canary: Canary, now: datetime.datetime) -> Canary:
     """The canary with a start that is not in the future. Each alert would look older than such a start."""
     started_at = canary.analysis_started_at
-    return with_start(canary, now) if started_at is not None and started_at > now + _MAX_LEAD else canary
+    is_in_future = started_at is not None and started_at > now + _MAX_LEAD
+    return with_start(canary, now) if is_in_future else canary
 
 
 def with_start(canary: Canary, started_at: datetime.datetime | None) -> Canary:
+    """The canary with this start of its analysis. It is the same object if nothing changes."""
     is_same = started_at == canary.analysis_started_at
     return canary if is_same else dataclasses.replace(canary, analysis_started_at=started_at)
