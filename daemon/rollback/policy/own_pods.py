@@ -1,4 +1,12 @@
-"""An alert is evidence about the pods that served the requests (invariants 4 and 15)."""
+"""Decides whether an alert is about the pods of the present revision (invariants 4 and 15).
+
+- An alert is evidence about the pods that served the requests.
+- The rule of an alert looks back over a *window*, so errors can raise it or keep it firing after they have ended.
+- Such errors can be those of an earlier revision, of another canary, or of a strike that has already answered them.
+- Errors explain an alert until they have left its window, and for ``_RESOLVE_SECONDS`` more.
+- The examples below are for rules without ``keep_firing_for``.
+- Each ``check_`` function returns the decision to ignore the alert, or ``None`` if it has no objection.
+"""
 
 import datetime
 import math
@@ -14,9 +22,10 @@ from daemon.rollback.policy import preconditions, succession
 from daemon.util.parsing import formats
 
 _RESOLVE_SECONDS = 120.0
-"""From the end of the errors in the window until Alertmanager knows it: one scrape and one evaluation, at most a minute
-each."""
+"""The time until Alertmanager knows that the errors have left the window: one scrape and one evaluation, at most a
+minute each."""
 LATE_ALERT = datetime.timedelta(seconds=_drain_time.LATE_SECONDS)
+"""For this time after the last failed request, an alert can still begin to fire."""
 
 
 def check_way_back(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:
@@ -24,7 +33,11 @@ def check_way_back(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEviden
     canary = snapshot.canary
     if canary is None or not canary.is_way_back:
         return None
-    if _concerns_canary_pods(snapshot, evidence) and preconditions.check_alert_start(snapshot, alert) is None:
+
+    is_about_own_pods = (
+        _concerns_canary_pods(snapshot, evidence) and preconditions.check_alert_start(snapshot, alert) is None
+    )
+    if is_about_own_pods:
         return None
     return Decision(
         Verdict.IGNORE,
@@ -49,19 +62,23 @@ def check_has_run(snapshot: CanarySnapshot) -> Decision | None:
 def check_has_served(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
     """Before the first request of a revision, an alert that does not name it can be about other pods.
 
-    That is so while the revision has no pod, and while the requests of the release before it can raise an alert.
+    That is so while the revision has no pod, and while the requests of the release before it can raise an alert. If
+    that release ended at 12:00, an alert that began at 12:04 can be about it, and one that began at 12:06 cannot.
     """
     canary = snapshot.canary
-    traffic = snapshot.traffic
     if canary is None or not canary.is_under_analysis or _names_revision(canary, alert):
         return None
-    if traffic.has_had_weight or canary.status_weight or not snapshot.receives_no_traffic:
+
+    has_served = snapshot.traffic.has_had_weight or canary.status_weight or not snapshot.receives_no_traffic
+    if has_served:
         return None
-    if snapshot.request is not None and snapshot.request.revision == canary.revision:
+    if _has_own_rollback(snapshot, canary):
         return None  # its own rollback has ended its traffic
+
+    earlier_ended_at = snapshot.traffic.earlier_ended_at
     if canary.phase is CanaryPhase.WAITING and has_no_pods(snapshot.workload):
         why = "has no pod yet"
-    elif canary.weight_steps and traffic.earlier_ended_at and alert.began_at < traffic.earlier_ended_at + LATE_ALERT:
+    elif canary.weight_steps and earlier_ended_at and alert.began_at < earlier_ended_at + LATE_ALERT:
         why = "has had no request, and the release before it has just ended"
     else:
         return None
@@ -69,34 +86,45 @@ def check_has_served(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
 
 
 def _names_revision(canary: Canary, alert: Alert) -> bool:
-    """By its version, or by the hash of the pods of a Rollout."""
+    """Whether the alert names a version, or names this revision by the hash of the pods of a Rollout."""
     return versions.names_version(alert) or (bool(canary.revision) and canary.revision in alert.labels.values())
+
+
+def _has_own_rollback(snapshot: CanarySnapshot, canary: Canary) -> bool:
+    """Whether the active rollback is that of the canary's present revision."""
+    return snapshot.request is not None and snapshot.request.revision == canary.revision
 
 
 def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
     """The errors of a rolled-back revision can raise a further alert after its fix is deployed.
 
     That alert is about the fix only if it names a version or the revision, or if it began after the first request of
-    the fix and after the window that its rule states.
+    the fix and after the window that its rule states. If it began before the first request, that window is at least
+    ``LATE_ALERT``.
+
+    Example: the rollback reaches 0% at second 0, and the rule states a window of 90 seconds.
+
+    - The fix has requests from second 20. An alert that began at second 89 is ignored, and one from second 91 passes.
+    - The fix has no request yet. An alert that began at second 299 is ignored, and one from second 301 passes.
     """
     canary = snapshot.canary
-    since = snapshot.traffic.started_at
     if canary is None or canary.phase is CanaryPhase.FAILED or _names_revision(canary, alert):
         return None
-    is_known = any((one.fingerprint, one.starts_at) == alert.key for one in canary.alert_pauses)
-    is_waiting = canary.is_under_analysis and snapshot.receives_no_traffic
+    if _has_own_rollback(snapshot, canary):
+        return None  # its own rollback has ended its traffic
+
     window = datetime.timedelta(seconds=_drain_time.read_stated(alert))
-    if alert.began_at < since if since is not None else is_waiting or is_known:
+    if _began_before_first_request(snapshot, canary, alert):
         window = max(window, LATE_ALERT)
         why = f"and before revision {canary.revision} had any request"
     else:
         why = "whose errors were still in the window of the rule"
-    if snapshot.request is not None and snapshot.request.revision == canary.revision:
-        return None  # its own rollback has ended its traffic
+
     for record in snapshot.records:
         zeroed_at = record.timeline.zeroed_at
-        is_earlier = succession.is_for_other_release(record, canary)
-        if is_earlier and zeroed_at and not record.dry_run and zeroed_at < alert.began_at < zeroed_at + window:
+        if zeroed_at is None or record.dry_run or not succession.is_for_other_release(record, canary):
+            continue
+        if zeroed_at < alert.began_at < zeroed_at + window:
             return Decision(
                 Verdict.IGNORE,
                 Reason.ALERT_OLDER_THAN_REVISION,
@@ -105,22 +133,32 @@ def check_fix_had_requests(snapshot: CanarySnapshot, alert: Alert) -> Decision |
     return None
 
 
+def _began_before_first_request(snapshot: CanarySnapshot, canary: Canary, alert: Alert) -> bool:
+    """Whether the alert began before the revision had requests.
+
+    Without a recorded start of the requests, that is so if the revision still waits for them, or if the canary object
+    has an entry for this alert already.
+    """
+    requests_since = snapshot.traffic.started_at
+    if requests_since is not None:
+        return alert.began_at < requests_since
+    if canary.is_under_analysis and snapshot.receives_no_traffic:
+        return True
+    return any((pause.fingerprint, pause.starts_at) == alert.key for pause in canary.alert_pauses)
+
+
 def check_doubt(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> Decision | None:
     """An alert that names no canary can be another team's, or about a canary whose errors are still in its window."""
     canary = snapshot.canary
-    other = evidence.other_rollback
-    if canary is None or (snapshot.request and snapshot.request.revision == canary.revision):
+    if canary is None or _has_own_rollback(snapshot, canary):
         return None
     if evidence.other_owner:
         return Decision(Verdict.IGNORE, Reason.AMBIGUOUS, f"it can be another team's: it has {evidence.other_owner}")
+
+    other = evidence.other_rollback
     if other is None:
         return None
-    window = _drain_time.estimate(alert)
-    if not math.isfinite(window) and alert.began_at > other.zeroed_at:
-        window = LATE_ALERT.total_seconds()  # so it has begun while no other canary had requests
-    since = max(other.zeroed_at, snapshot.traffic.started_at or other.zeroed_at)
-    has_drained = (snapshot.now - since).total_seconds() > window + alert.keep_firing_for + _RESOLVE_SECONDS
-    if has_drained and not snapshot.receives_no_traffic:
+    if _has_outlasted_other_canary(snapshot, alert, other.zeroed_at) and not snapshot.receives_no_traffic:
         return None
     return Decision(
         Verdict.IGNORE,
@@ -129,22 +167,42 @@ def check_doubt(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence)
     )
 
 
+def _has_outlasted_other_canary(snapshot: CanarySnapshot, alert: Alert, other_zeroed_at: datetime.datetime) -> bool:
+    """Whether the errors of another canary, which was rolled back, can no longer keep the alert firing.
+
+    The time runs from that rollback, or from the start of this canary's requests if that is later. With a rollback at
+    12:00 and a window of 5 minutes, it ends at 12:07. If this canary has had requests only since 12:03, it ends at
+    12:10.
+    """
+    window = _drain_time.estimate(alert)
+    if not math.isfinite(window) and alert.began_at > other_zeroed_at:
+        window = LATE_ALERT.total_seconds()  # so it has begun while no other canary had requests
+
+    since = max(other_zeroed_at, snapshot.traffic.started_at or other_zeroed_at)
+    return (snapshot.now - since).total_seconds() > window + alert.keep_firing_for + _RESOLVE_SECONDS
+
+
 def is_answered_by_strike(snapshot: CanarySnapshot, alert: Alert) -> bool:
     """Whether the errors of the last strike can keep one of Pullback's own alerts firing.
 
     They must not count twice. The alert holds the release meanwhile, and the detection judges the second chance.
     """
     canary = snapshot.canary
-    drained_at = find_end_of_strike_errors(snapshot, alert)
-    if canary is None or drained_at is None:
+    errors_end_at = find_end_of_strike_errors(snapshot, alert)
+    if canary is None or errors_end_at is None:
         return False
-    if not (canary.is_under_analysis and can_hold(canary)) or canary.is_by_replicas:
+
+    can_be_held = canary.is_under_analysis and can_hold(canary) and not canary.is_by_replicas
+    if not can_be_held:
         return False  # no revision is promoted under a critical alert (invariant 15)
-    return snapshot.now <= drained_at
+    return snapshot.now <= errors_end_at
 
 
 def check_strike_before_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
-    """A short release reaches its promotion before the errors of its strike raise the alert. It is only noted."""
+    """An alert that the errors of a strike explain is only noted during and after the promotion.
+
+    A short release reaches its promotion before those errors raise the alert.
+    """
     due_at = find_end_of_strike_errors(snapshot, alert)
     if due_at is None or alert.began_at >= due_at:
         return None
@@ -157,7 +215,10 @@ def check_strike_before_promotion(snapshot: CanarySnapshot, alert: Alert) -> Dec
 
 
 def find_end_of_strike_errors(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime | None:
-    """When the errors of the last strike no longer explain the alert. None if it does not yield to a strike."""
+    """When the errors of the last strike no longer explain the alert. None if it does not yield to a strike.
+
+    With a strike at 12:00:00 and a rule that states a window of 90 seconds, the time is 12:03:30.
+    """
     struck_at = snapshot.traffic.struck_at
     if struck_at is None or alert.annotations.get(YIELDS_ANNOTATION) != "true":
         return None
@@ -179,29 +240,42 @@ def check_earlier_harm(snapshot: CanarySnapshot, alert: Alert) -> Decision | Non
 
 
 def find_due_time(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime | None:
-    """When the errors from before a repair no longer explain the alert. None if they cannot have raised it."""
+    """When the errors from before a repair no longer explain the alert. None if they cannot have raised it.
+
+    A repair is a promoted release after which the requests have recovered. With a promotion at 12:00 and a window of
+    10 minutes, the time is 12:12. An unknown window counts as ``LATE_ALERT``, which gives 12:07.
+    """
     promotion = snapshot.promotion
     if promotion.at is None or not promotion.has_helped or versions.names_version(alert):
         return None
+
     window = _drain_time.estimate(alert)
-    seconds = window if math.isfinite(window) else LATE_ALERT.total_seconds()
-    due_at = formats.add_seconds(promotion.at, seconds + alert.keep_firing_for + _RESOLVE_SECONDS)
+    if not math.isfinite(window):
+        window = LATE_ALERT.total_seconds()
+    due_at = formats.add_seconds(promotion.at, window + alert.keep_firing_for + _RESOLVE_SECONDS)
     return due_at if alert.began_at < due_at else None
 
 
 def has_outlasted_earlier_pods(snapshot: CanarySnapshot, alert: Alert, evidence: AlertEvidence) -> bool:
-    """Whether an alert about the canary pods still fires, although its window has only requests of this revision."""
+    """Whether an alert about the canary pods still fires, although its window has only requests of this revision.
+
+    With a window of 5 minutes and requests since 12:00, that is so after 12:07, however old the alert is.
+    """
     canary = snapshot.canary
-    since = snapshot.traffic.started_at
-    if canary is None or since is None or not evidence.is_current or not _concerns_canary_pods(snapshot, evidence):
+    requests_since = snapshot.traffic.started_at
+    if canary is None or requests_since is None:
+        return False
+    if not evidence.is_current or not _concerns_canary_pods(snapshot, evidence):
         return False
     if alert.suppression == SILENCED:
         return False  # it can fire for stable until the fix is promoted, and a person knows of it
-    if any(one.revision == canary.revision and one.is_finished for one in snapshot.records):
+    if any(record.revision == canary.revision and record.is_finished for record in snapshot.records):
         return False  # a person can have released this revision in spite of the alert
+
     drain_time = _drain_time.estimate(alert) + alert.keep_firing_for
-    return (snapshot.now - since).total_seconds() > drain_time + _RESOLVE_SECONDS
+    return (snapshot.now - requests_since).total_seconds() > drain_time + _RESOLVE_SECONDS
 
 
 def _concerns_canary_pods(snapshot: CanarySnapshot, evidence: AlertEvidence) -> bool:
+    """Whether the alert names the canary's pods, or names the canary while that gets requests."""
     return evidence.names_pods or (evidence.names_canary and not snapshot.receives_no_traffic)

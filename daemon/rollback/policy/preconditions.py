@@ -1,6 +1,9 @@
-"""The conditions of a rollback. Each ``check_`` function returns a decision if its condition is false, else ``None``.
+"""The conditions of a rollback.
 
-``policy.evaluation`` calls them in order, and the first decision counts.
+- The docstring of a ``check_`` function states one condition.
+- The function returns a decision if that condition is false, and ``None`` if it is true.
+- ``policy.evaluation`` calls the functions in order, and the first decision counts.
+- If the canary can be the only healthy version, the decision escalates and moves no traffic (invariant 9).
 """
 
 import datetime
@@ -9,7 +12,7 @@ from daemon.cluster.correlation import versions
 from daemon.cluster.policy import revisions
 from daemon.cluster.policy.bake_failures import is_page_after_promotion
 from daemon.model.alert import Alert, LabelNames
-from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase
+from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
 from daemon.model.decision import (
     UNKNOWN_PREFIX,
     UNWATCHED_ROUTES,
@@ -20,7 +23,7 @@ from daemon.model.decision import (
     has_no_pods,
 )
 from daemon.model.rollback import UNDONE_REVERT, Rollback, RollbackPhase
-from daemon.model.route import is_last_writer
+from daemon.model.route import RouteStatus, is_last_writer
 from daemon.rollback.policy import application_alerts, succession
 from daemon.traffic.controllers.kinds import controller_of, is_controller_kind
 
@@ -32,6 +35,8 @@ with its old weights. This takes less time. Without this time, the same revision
 """
 _MAX_REDELIVERY = datetime.timedelta(minutes=10)
 """Twice the default ``group_interval``, after which Alertmanager repeats a webhook that has failed."""
+_PROMOTED_PHASES = frozenset({CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED})
+"""The phases in which the controller has made its last revision the stable version."""
 
 
 # -- the alert
@@ -50,18 +55,23 @@ def check_drill_canary(snapshot: CanarySnapshot, alert: Alert) -> Decision | Non
 
 
 def check_alert_start(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
-    """The alert must not have started before the analysis of this revision (invariant 4)."""
+    """The alert must not have started before the analysis of this revision (invariant 4).
+
+    With an analysis since 12:00:00 and a clock tolerance of 5 seconds, an alert from 11:59:55 passes, and one from
+    11:59:54 does not.
+    """
     canary = snapshot.canary
     if canary is None or canary.analysis_started_at is None or canary.phase is CanaryPhase.FAILED:
         return None
+
     # If a new revision restarts the analysis, Flagger keeps the first start time. The record of the rollback that the
     # new revision ended has the correct one.
-    ended = (
-        record.timeline.next_revision_began_at
-        for record in snapshot.records
-        if succession.is_for_other_release(record, canary)
-    )
-    started_at = max([canary.analysis_started_at, *(time for time in ended if time is not None)])
+    started_at = canary.analysis_started_at
+    for record in snapshot.records:
+        restarted_at = record.timeline.next_revision_began_at
+        if restarted_at is not None and succession.is_for_other_release(record, canary):
+            started_at = max(started_at, restarted_at)
+
     if started_at - alert.began_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
         return Decision(
             Verdict.IGNORE,
@@ -74,34 +84,35 @@ def check_alert_start(snapshot: CanarySnapshot, alert: Alert) -> Decision | None
 
 def check_alert_version(snapshot: CanarySnapshot, alert: Alert, labels: LabelNames) -> Decision | None:
     """An alert must not name the version of the stable pods, or that of an earlier revision."""
-    if snapshot.canary is None or snapshot.workload is None or not versions.names_version(alert):
+    canary = snapshot.canary
+    workload = snapshot.workload
+    if canary is None or workload is None or not versions.names_version(alert):
         return None
+
     stable = snapshot.stable_workload
-    others = None
     is_baking = snapshot.promotion.bake_ends_at is not None
+    other_versions = None  # unknown, so every version but the canary's can be one of them
     if stable is not None and (stable.labels or stable.images) and not is_baking:
-        others = versions.workload_versions(stable, labels) | snapshot.earlier_versions
-    other = versions.find_other_version(
-        alert, snapshot.canary, workload=snapshot.workload, labels=labels, others=others
-    )
-    if other and is_baking and stable and stable.has_images_of(snapshot.workload):
-        # The stable pods keep their earlier version label if a subset selects them by it.
-        other = versions.find_other_version(alert, snapshot.canary, stable, labels) and other
-    return Decision(Verdict.IGNORE, Reason.NAMES_ANOTHER_VERSION, other) if other else None
+        other_versions = versions.workload_versions(stable, labels) | snapshot.earlier_versions
+    mismatch = versions.find_other_version(alert, canary, workload=workload, labels=labels, others=other_versions)
+    if not mismatch:
+        return None
+
+    # After a promotion, the stable pods keep their earlier version label if a subset selects them by it.
+    if is_baking and stable is not None and stable.has_images_of(workload):
+        names_promoted_pods = not versions.find_other_version(alert, canary, stable, labels)
+        if names_promoted_pods:
+            return None
+    return Decision(Verdict.IGNORE, Reason.NAMES_ANOTHER_VERSION, mismatch)
 
 
 def check_alert_not_handled(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
-    """The same alert must not have led to a rollback before. Otherwise it would also roll back the next revision."""
+    """The alert must not have led to a rollback before. Otherwise it would also roll back the next revision."""
     for record in snapshot.records:
-        is_dry_run = record.phase is RollbackPhase.DRY_RUN and not (snapshot.dry_run or record.is_drill)
-        if not record.is_finished or is_dry_run or record.alert is None:
+        if not record.is_finished or record.alert is None:
             continue
-        # With a late watch, the rollback can have been for a revision that was replaced before the alert began.
-        replaced_at = record.timeline.next_revision_began_at
-        began_at = min(alert.began_at, record.started_at)  # the clock of its sender can be ahead
-        if replaced_at is not None and (began_at - replaced_at).total_seconds() > snapshot.limits.clock_tolerance:
-            continue
-        if (record.alert.fingerprint, record.alert.starts_at) == alert.key:
+        is_same_alert = (record.alert.fingerprint, record.alert.starts_at) == alert.key
+        if is_same_alert and _has_handled(record, snapshot, alert):
             return Decision(
                 Verdict.IGNORE,
                 Reason.ALREADY_HANDLED,
@@ -110,26 +121,51 @@ def check_alert_not_handled(snapshot: CanarySnapshot, alert: Alert) -> Decision 
     return None
 
 
+def _has_handled(record: Rollback, snapshot: CanarySnapshot, alert: Alert) -> bool:
+    """Whether a finished rollback that this alert has caused counts as the answer to it.
+
+    A dry run counts only if it was a drill, or while the canary is still in a dry run.
+
+    With a late watch, the rollback can have been for a revision that was replaced before the alert began. If the next
+    revision began at 12:00:00, and alert and rollback at 12:00:30, the alert still needs its answer.
+    """
+    if record.phase is RollbackPhase.DRY_RUN and not (snapshot.dry_run or record.is_drill):
+        return False
+
+    replaced_at = record.timeline.next_revision_began_at
+    if replaced_at is None:
+        return True
+    began_at = min(alert.began_at, record.started_at)  # the clock of the alert's sender can be ahead
+    was_replaced_before = (began_at - replaced_at).total_seconds() > snapshot.limits.clock_tolerance
+    return not was_replaced_before
+
+
 def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
-    """Escalates an alert about a revision that was just promoted: only a person can revert it."""
+    """Escalates an alert about a revision that was just promoted: only a person can revert it. None outside the bake.
+
+    An alert is ignored if it is older than the promotion, or if people have been paged for this revision already.
+    """
     canary = snapshot.canary
-    if canary is None or snapshot.promotion.bake_ends_at is None or canary.analysis_started_at is None:
+    promotion = snapshot.promotion
+    if canary is None or promotion.bake_ends_at is None or canary.analysis_started_at is None:
         return None
-    promoted_at = snapshot.promotion.at or canary.analysis_started_at
+
+    promoted_at = promotion.at or canary.analysis_started_at
     # The stable version takes the new template when the promotion starts, minutes before the promotion ends.
-    started_at = snapshot.promotion.bake_started_at or canary.analysis_started_at
+    started_at = promotion.bake_started_at or canary.analysis_started_at
     if started_at - alert.began_at > datetime.timedelta(seconds=snapshot.limits.clock_tolerance):
         return Decision(
             Verdict.IGNORE,
             Reason.ALERT_OLDER_THAN_REVISION,
             f"firing since {alert.starts_at.isoformat()}, before the promotion began at {started_at.isoformat()}",
         )
-    records = (one for one in snapshot.records if one.revision == canary.revision and not one.is_drill)
-    escalated = [
-        one for one in records if _has_reported(one, promoted_at, snapshot.promotion.released_at or started_at)
-    ]
-    if escalated:
-        return Decision(Verdict.IGNORE, Reason.ALREADY_HANDLED, f"already reported with Rollback {escalated[-1].name}")
+
+    released_at = promotion.released_at or started_at
+    own_records = (record for record in snapshot.records if record.revision == canary.revision and not record.is_drill)
+    reports = [record for record in own_records if _has_reported(record, promoted_at, released_at)]
+    if reports:
+        return Decision(Verdict.IGNORE, Reason.ALREADY_HANDLED, f"already reported with Rollback {reports[-1].name}")
+
     if application_alerts.is_noted(canary, alert) and alert.began_at < promoted_at:
         detail = f"firing since {alert.starts_at.isoformat()}, before the requests of revision {canary.revision}"
         return Decision(Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION, detail)
@@ -142,9 +178,13 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
 
 
 def _has_reported(record: Rollback, promoted_at: datetime.datetime, released_at: datetime.datetime) -> bool:
-    """A page can come while the promotion runs. After a person has ended it, the next alert needs a new one."""
-    is_page = is_page_after_promotion(record) and not record.released_by
-    return record.started_at >= (released_at if is_page else promoted_at)
+    """Whether the record has told people of the promoted revision. ``released_at`` is the start of its release.
+
+    A page can come while the promotion runs, so it counts from the start of the release. After a person has ended that
+    page, the next alert needs a new one.
+    """
+    is_open_page = is_page_after_promotion(record) and not record.released_by
+    return record.started_at >= (released_at if is_open_page else promoted_at)
 
 
 # -- the canary
@@ -160,46 +200,67 @@ def check_canary_active(snapshot: CanarySnapshot) -> Decision | None:
         return Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, "the canary object does not exist")
     if canary.is_releasing or succession.has_held_fix(snapshot):
         return None
-    is_raised = not all(route.at_zero for route in snapshot.routes)
-    is_unread = not snapshot.receives_no_traffic and not controller_of(canary).reports_zero(canary)
-    if canary.phase is CanaryPhase.FAILED and (is_raised or is_unread):
+    if canary.phase is CanaryPhase.FAILED and _can_still_get_requests(snapshot, canary):
         return None
     return Decision(Verdict.IGNORE, Reason.NO_ACTIVE_CANARY, f"phase {canary.phase or 'not set'}")
+
+
+def _can_still_get_requests(snapshot: CanarySnapshot, canary: Canary) -> bool:
+    """Whether a route of a failed canary is above 0, or a path that Pullback cannot read can be open."""
+    if not all(route.at_zero for route in snapshot.routes):
+        return True
+    return not snapshot.receives_no_traffic and not controller_of(canary).reports_zero(canary)
 
 
 def is_zero_without_record(snapshot: CanarySnapshot, alert: Alert) -> bool:
     """Whether the routes went to 0 after the alert began, and no rollback keeps them there.
 
-    A replica can write the routes and stop before it has stored the record. Alertmanager then repeats the alert.
+    A replica can write the routes and stop before it has stored the record. Alertmanager then repeats the alert. If the
+    alert began at 12:00 and the routes went to 0 at 12:01, a repetition before 12:11 counts (``_MAX_REDELIVERY``).
     """
     canary = snapshot.canary
     if canary is None or canary.is_removed or snapshot.promotion.is_finishing:
         return False
     if application_alerts.is_noted(canary, alert):
         return False  # it has started no rollback; a hold writes zeros too
+
     # In an object with several services, Pullback's last write can have been for another one.
-    at_zero = (route for route in snapshot.routes if route.at_zero and not canary.scope.others)
-    is_own = canary.is_own_abort or is_last_writer(at_zero)
-    if canary.has_controller and not (controller_of(canary).has_failed(canary) and is_own):
+    routes_at_zero = (route for route in snapshot.routes if route.at_zero and not canary.scope.others)
+    is_stopped_by_pullback = canary.is_own_abort or is_last_writer(routes_at_zero)
+    if canary.has_controller and not (is_stopped_by_pullback and controller_of(canary).has_failed(canary)):
         return False
-    # The record of the revision can lack the weights, too. Pullback owns the fields that it has just written.
-    ended_at = snapshot.traffic.ended_at or (snapshot.now if is_own else None)
+
+    ended_at = snapshot.traffic.ended_at
     if ended_at is None:
+        if not is_stopped_by_pullback:
+            return False
+        # The record of the revision can lack the weights, too. Pullback owns the fields that it has just written.
+        ended_at = snapshot.now
+
+    if any(_explains_zero(record, snapshot, canary, ended_at) for record in snapshot.records):
         return False
-    has_record = any(_explains_zero(one, snapshot, canary, ended_at) for one in snapshot.records)
-    return not has_record and alert.began_at <= ended_at and snapshot.now - ended_at < _MAX_REDELIVERY
+    return alert.began_at <= ended_at and snapshot.now - ended_at < _MAX_REDELIVERY
 
 
 def _explains_zero(record: Rollback, snapshot: CanarySnapshot, canary: Canary, ended_at: datetime.datetime) -> bool:
-    """Without a controller, a rollback also sets the routes of the next revision to 0, until its pods are replaced."""
-    if record.dry_run or record.revision == canary.revision:
-        return not record.dry_run
+    """Whether the routes are at 0 because of this rollback. ``ended_at`` is when the canary lost its traffic."""
+    if record.dry_run:
+        return False
+    if record.revision == canary.revision:
+        return True
+
+    # Without a controller, a rollback also sets the routes of the next revision to 0, until its pods are replaced.
     if canary.has_controller or record.timeline.zeroed_at is None:
         return False
-    # The end is ``now`` while it is not recorded. It is recent only if the record still shows a weight.
-    has_weight = snapshot.traffic.ended_at is not None and snapshot.traffic.started_at is not None
-    earliest = ended_at if has_weight or ended_at < snapshot.now else ended_at - _MAX_REDELIVERY
-    return record.is_active or (record.timeline.completed_at or record.started_at) >= earliest
+    if record.is_active:
+        return True
+
+    # The end of the traffic is `now` while it is not recorded. It is recent only if the record of the revision still
+    # shows a weight.
+    shows_weight = snapshot.traffic.ended_at is not None and snapshot.traffic.started_at is not None
+    is_end_known = shows_weight or ended_at < snapshot.now
+    earliest_end = ended_at if is_end_known else ended_at - _MAX_REDELIVERY
+    return (record.timeline.completed_at or record.started_at) >= earliest_end
 
 
 def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:
@@ -212,7 +273,9 @@ def has_request_taken_effect(snapshot: CanarySnapshot) -> bool:
     ended_at = snapshot.traffic.ended_at
     if request is None or request.dry_run:
         return False
-    return snapshot.traffic.is_unrecorded if ended_at is None else request.received_at <= ended_at
+    if ended_at is None:
+        return snapshot.traffic.is_unrecorded
+    return request.received_at <= ended_at
 
 
 def check_no_revert(snapshot: CanarySnapshot) -> Decision | None:
@@ -263,26 +326,30 @@ def check_stable_ready(snapshot: CanarySnapshot) -> Decision | None:
     stable = snapshot.stable_workload
     if canary is None or stable is None or stable.can_serve or snapshot.receives_no_traffic:
         return None
-    if canary.revision == canary.promoted_revision and canary.phase in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED}:
+    if canary.revision == canary.promoted_revision and canary.phase in _PROMOTED_PHASES:
         return None  # no other version has traffic that could be moved
+    return Decision(Verdict.ESCALATE, Reason.STABLE_NOT_READY, _describe_unready_stable(canary, stable))
+
+
+def _describe_unready_stable(canary: Canary, stable: Workload) -> str:
+    """Says why the stable version cannot serve, and how to repair it."""
+    if stable.is_outside_subset and canary.subset_label_names:
+        return f"the stable subset selects no ready pod of {stable.name}, so no traffic is moved; correct its labels"
     if stable.is_outside_subset:
-        detail = f"the stable subset selects no ready pod of {stable.name}, so no traffic is moved; correct its labels"
-        if not canary.subset_label_names:
-            detail = (
-                f"the routes reach no ready pod of {stable.name} through Service {canary.stable_service}, so no "
-                "traffic is moved; correct its selector or its port"
-            )
-        return Decision(Verdict.ESCALATE, Reason.STABLE_NOT_READY, detail)
+        return (
+            f"the routes reach no ready pod of {stable.name} through Service {canary.stable_service}, so no "
+            "traffic is moved; correct its selector or its port"
+        )
+
     kind = "Deployment" if canary.own_stable_workload is None else "ReplicaSet"
-    return Decision(
-        Verdict.ESCALATE,
-        Reason.STABLE_NOT_READY,
+    return (
         f"{stable.ready_replicas} of {stable.replicas} pods of the stable {kind} {stable.name} are ready, so no "
-        f"traffic is moved there; to repair it: {controller_of(canary).commands(canary).inspect_stable}",
+        f"traffic is moved there; to repair it: {controller_of(canary).commands(canary).inspect_stable}"
     )
 
 
 def _advise_revert(snapshot: CanarySnapshot) -> str:
+    """Tells a person to revert the workload, with the command if there is one."""
     command = snapshot.promotion.revert_command
     return f"revert the workload: {command}" if command else "revert the workload or its configuration in its source"
 
@@ -304,7 +371,9 @@ def check_not_promoted(snapshot: CanarySnapshot) -> Decision | None:
     if snapshot.request is not None and snapshot.request.requested_by == UNDONE_REVERT:
         detail = f"the reverted version is the stable version, so no traffic is moved: {snapshot.request.reason}"
         return Decision(Verdict.IGNORE, Reason.REVISION_PROMOTED, detail)
-    if canary.phase not in {CanaryPhase.SUCCEEDED, CanaryPhase.INITIALIZED} and snapshot.promotion.bake_ends_at is None:
+
+    is_promoted = canary.phase in _PROMOTED_PHASES or snapshot.promotion.bake_ends_at is not None
+    if not is_promoted:
         return None
     return Decision(
         Verdict.IGNORE,
@@ -336,11 +405,7 @@ def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:
     request = snapshot.request
     canary = snapshot.canary
     if canary is None:
-        name = str(request.canary) if request else ""
-        kind = snapshot.record.canary_kind.kind if snapshot.record is not None else "canary"
-        is_described = snapshot.record is not None and not is_controller_kind(snapshot.record.canary_kind)
-        detail = f"{kind} {name} is deleted, or names no canary" if is_described else f"no {kind} {name} exists"
-        return Decision(Verdict.IGNORE, Reason.CANARY_GONE, detail)
+        return Decision(Verdict.IGNORE, Reason.CANARY_GONE, _describe_missing_canary(snapshot))
     if request is None or canary.revision == request.revision or succession.awaits_pods(snapshot):
         return None
     if not canary.revision and not canary.has_controller:
@@ -350,6 +415,18 @@ def check_same_revision(snapshot: CanarySnapshot) -> Decision | None:
         Reason.NEW_REVISION_BEGAN,
         f"revision {canary.revision} is being rolled out, this rollback was for {request.revision}",
     )
+
+
+def _describe_missing_canary(snapshot: CanarySnapshot) -> str:
+    """Says which object is missing. Without a controller, the object can still exist and name no canary."""
+    name = str(snapshot.request.canary) if snapshot.request else ""
+    if snapshot.record is None:
+        return f"no canary {name} exists"
+
+    kind = snapshot.record.canary_kind
+    if is_controller_kind(kind):
+        return f"no {kind.kind} {name} exists"
+    return f"{kind.kind} {name} is deleted, or names no canary"
 
 
 def check_not_released(snapshot: CanarySnapshot) -> Decision | None:
@@ -362,32 +439,54 @@ def check_not_released(snapshot: CanarySnapshot) -> Decision | None:
 
 
 def check_not_dry_run(snapshot: CanarySnapshot) -> Decision | None:
-    """A dry run ends before the first write."""
+    """The rollback must not be a dry run, which ends before the first write."""
     if snapshot.request is None or not snapshot.request.dry_run:
         return None
     return Decision(Verdict.IGNORE, Reason.DRY_RUN, "dry run: no route is written")
 
 
 def check_failure_not_accepted(snapshot: CanarySnapshot) -> Decision | None:
-    """A rollback ends when the controller reports ``Failed``, the routes are at 0, and this is proved."""
+    """The controller must not have accepted the failure yet.
+
+    A rollback ends when the controller reports ``Failed``, the routes are at 0, and this is proved.
+    """
     canary = snapshot.canary
     if canary is None or canary.phase is not CanaryPhase.FAILED or not snapshot.receives_no_traffic:
         return None
-    if snapshot.zero.proof is None and not (snapshot.record and snapshot.record.timeline.proved_at):
+
+    proof = _find_proof(snapshot)
+    if proof is None or controller_of(canary).needs_abort(canary, is_stable_ready=True):
         return None
-    if controller_of(canary).needs_abort(canary, is_stable_ready=True):
-        return None
-    statements = (
-        snapshot.zero.proof.statements if snapshot.zero.proof else snapshot.record.proof if snapshot.record else ()
-    )
-    unknown = [one.removeprefix(UNKNOWN_PREFIX).strip() for one in statements if one.startswith(UNKNOWN_PREFIX)]
-    unusual = [one for one in unknown if not one.startswith(UNWATCHED_ROUTES)]
-    if snapshot.routes_known:
-        state = "the canary is at 0%" + (" in all watched namespaces" if unusual != unknown else "")
-    else:
+    return Decision(Verdict.IGNORE, Reason.FAILURE_ACCEPTED, _describe_accepted_failure(snapshot, canary, proof))
+
+
+def _find_proof(snapshot: CanarySnapshot) -> tuple[str, ...] | None:
+    """The statements that prove zero: those of this replica, else those in the record. None without a proof."""
+    if snapshot.zero.proof is not None:
+        return snapshot.zero.proof.statements
+    if snapshot.record is not None and snapshot.record.timeline.proved_at is not None:
+        return snapshot.record.proof
+    return None
+
+
+def _describe_accepted_failure(snapshot: CanarySnapshot, canary: Canary, proof: tuple[str, ...]) -> str:
+    """Says that the controller has stopped the release, and lists what the proof could not check.
+
+    If an installation watches only some namespaces, every proof names the others as unknown. That entry is not listed.
+    """
+    unknown = [
+        statement.removeprefix(UNKNOWN_PREFIX).strip() for statement in proof if statement.startswith(UNKNOWN_PREFIX)
+    ]
+    unchecked = [subject for subject in unknown if not subject.startswith(UNWATCHED_ROUTES)]
+    has_unwatched_namespaces = unchecked != unknown
+
+    if not snapshot.routes_known:
         state = "the canary has no pods" if has_no_pods(snapshot.workload) else "reports 0%"
-    detail = f"{canary.controller} has stopped the release, and {state}"
-    return Decision(Verdict.IGNORE, Reason.FAILURE_ACCEPTED, "; not checked: ".join((detail, *unusual)))
+    elif has_unwatched_namespaces:
+        state = "the canary is at 0% in all watched namespaces"
+    else:
+        state = "the canary is at 0%"
+    return "; not checked: ".join((f"{canary.controller} has stopped the release, and {state}", *unchecked))
 
 
 def check_write_accepted(snapshot: CanarySnapshot) -> Decision | None:
@@ -396,19 +495,27 @@ def check_write_accepted(snapshot: CanarySnapshot) -> Decision | None:
     needs_abort = canary is not None and controller_of(canary).needs_abort(canary, is_stable_ready=True)
     if snapshot.abort.refused and (needs_abort or not snapshot.receives_no_traffic):
         return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, f"the abort fails: {snapshot.abort.refused}")
-    raised = [route for route in snapshot.routes if not route.at_zero]
-    if snapshot.drift.delay and (raised or needs_abort):
-        changes = (f"{next(iter(route.writers), 'another client')} raises {route.ref}" for route in raised)
-        return Decision(
-            Verdict.ESCALATE,
-            Reason.WRITE_REJECTED,
-            f"{'; '.join(changes) or 'another client undoes the abort'} again after each write of Pullback, so the "
-            "canary gets requests; Pullback now writes once per second; stop that client",
-        )
-    if not snapshot.writes.refused or snapshot.receives_no_traffic:
-        return None
-    fallback = f"; fallback: {snapshot.writes.fallback}" if snapshot.writes.fallback else ""
-    return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, snapshot.writes.refused + fallback)
+
+    is_rate_limited = bool(snapshot.drift.delay)
+    if is_rate_limited:
+        raised = [route for route in snapshot.routes if not route.at_zero]
+        if raised or needs_abort:
+            return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, _describe_undone_writes(raised))
+
+    if snapshot.writes.refused and not snapshot.receives_no_traffic:
+        fallback = f"; fallback: {snapshot.writes.fallback}" if snapshot.writes.fallback else ""
+        return Decision(Verdict.ESCALATE, Reason.WRITE_REJECTED, snapshot.writes.refused + fallback)
+    return None
+
+
+def _describe_undone_writes(raised: list[RouteStatus]) -> str:
+    """Says which client undoes each write of Pullback. If no route is raised, it is the abort that is undone."""
+    changes = (f"{next(iter(route.writers), 'another client')} raises {route.ref}" for route in raised)
+    cause = "; ".join(changes) or "another client undoes the abort"
+    return (
+        f"{cause} again after each write of Pullback, so the canary gets requests; Pullback now writes once per "
+        "second; stop that client"
+    )
 
 
 def check_deadline(snapshot: CanarySnapshot) -> Decision | None:
@@ -428,21 +535,27 @@ def check_deadline(snapshot: CanarySnapshot) -> Decision | None:
 
 
 def _describe_missing_proof(snapshot: CanarySnapshot) -> str:
+    """Says what the proof waits for: routes above 0, routes that Pullback cannot write, or the end of the requests."""
     canary = snapshot.canary
     raised = ", ".join(f"{route.ref} at {route.weight:g}%" for route in snapshot.routes if not route.at_zero)
     if raised:
         wait = controller_of(canary).wait_before_zero(snapshot, canary) if canary else None
         return f"still above 0: {raised}" + (f"; {wait.detail}" if wait else "")
+
     if canary is not None and not snapshot.receives_no_traffic:
         paths = snapshot.traffic.unread_paths or f"provider {canary.provider}"
         return f"Pullback cannot write routes of {paths}; {controller_of(canary).texts.not_stopped}"
+
     state = "routes are at 0" if snapshot.routes_known else "the controller reports 0%"
     reason = f": {snapshot.zero.blocked_by}" if snapshot.zero.blocked_by else ""
     return f"{state}, but no proof that traffic has stopped{reason}"
 
 
 def describe_unwritable_routes(snapshot: CanarySnapshot) -> str:
-    """When the controller stops the canary, if Pullback cannot write its routes. Empty after a promotion too."""
+    """Says when the controller stops the canary, if Pullback cannot write its routes.
+
+    The text is empty if Pullback can write them, and during and after a promotion.
+    """
     canary = snapshot.canary
     if canary is None or snapshot.routes_known or snapshot.promotion.at or canary.phase in PRIMARY_CHANGING:
         return ""
@@ -479,16 +592,19 @@ def hold_without_canary(snapshot: CanarySnapshot) -> Decision | None:
 def remaining_hold_seconds(snapshot: CanarySnapshot) -> float | None:
     """How long the rollback of a missing canary object stays active. ``None`` if it does not.
 
-    This applies only to canaries without a controller. Without its Canary or Rollout, a controller raises no weight.
+    After a deletion, only the rollback of a canary without a controller stays active. Without its Canary or Rollout, a
+    controller raises no weight. 100 seconds after the deletion of a route object, 200 seconds remain.
     """
-    record = snapshot.record
     if snapshot.canary is not None:
         return None
     if snapshot.absence.read_error:
         return DELETED_CANARY_HOLD_SECONDS  # the object exists, so the rollback is not over
+
+    record = snapshot.record
     if snapshot.absence.since is None or record is None or not record.is_active:
         return None
     if is_controller_kind(record.canary_kind):
         return None
-    left = DELETED_CANARY_HOLD_SECONDS - (snapshot.now - snapshot.absence.since).total_seconds()
-    return left if left > 0 else None
+
+    remaining = DELETED_CANARY_HOLD_SECONDS - (snapshot.now - snapshot.absence.since).total_seconds()
+    return remaining if remaining > 0 else None
