@@ -1,11 +1,15 @@
-"""One rollback in the memory of a replica, from its beginning to its end. Only ``advance`` changes it.
+"""One rollback in the memory of a replica, from its beginning to its end.
+
+- Only ``advance`` changes a rollback. It takes one event, and returns a new object.
+- Every replica has its own object. The ``Rollback`` record in the API server is what they share.
+- A route write or an abort that cannot succeed soon counts as refused, which escalates.
+
+The states:
 
     REQUESTED ---> ZEROING ---> HOLDING ---> PROVED
         |             ^
         v             |
     DECLINED ---------+
-
-Every replica has its own object. The ``Rollback`` record in the API server is what they share.
 """
 
 import dataclasses
@@ -35,6 +39,8 @@ _WRITE_PATIENCE = datetime.timedelta(seconds=6)
 
 
 class State(enum.Enum):
+    """How far a rollback has come in this replica."""
+
     REQUESTED = enum.auto()
     """A person or a leader task has asked for the rollback. No pass has evaluated the request."""
     DECLINED = enum.auto()
@@ -52,15 +58,18 @@ class Corrections:
     """The writes that have set a raised weight back to zero."""
 
     uncounted: int = 0
-    """Those that are not in the record yet."""
+    """The number of corrections that are not in the record yet."""
     last_at: datetime.datetime | None = None
     full_at: datetime.datetime | None = None
-    """The state of ``correction_rate``."""
+    """When the token bucket of ``correction_rate`` is full again."""
     undone: tuple[RouteStatus, ...] = ()
+    """The routes as they were before the last write to zero."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ActiveRollback:
+    """What one replica knows about one rollback."""
+
     request: RollbackRequest
     state: State
     is_recorded: bool = False
@@ -133,6 +142,8 @@ class Raised:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class ProofBlocked:
+    """Routes at zero do not prove zero yet, for this reason."""
+
     reason: str
 
 
@@ -150,8 +161,8 @@ def advance(rollback: ActiveRollback, event: Event) -> ActiveRollback:
         case Observed(cluster, record):
             return _observe(rollback, cluster, record)
         case Evaluated(snapshot, decision):
-            started = replace(rollback, request=rollback_records.add_route_changes(rollback.request, snapshot))
-            return replace(started, state=State.DECLINED) if decision.verdict is Verdict.IGNORE else _start(started)
+            rollback = replace(rollback, request=rollback_records.add_route_changes(rollback.request, snapshot))
+            return replace(rollback, state=State.DECLINED) if decision.verdict is Verdict.IGNORE else _start(rollback)
         case Recorded(name, exists):
             return replace(rollback, request=replace(rollback.request, record_name=name), is_recorded=exists)
         case RoutesWritten():
@@ -173,6 +184,7 @@ def advance(rollback: ActiveRollback, event: Event) -> ActiveRollback:
 
 
 def _start(rollback: ActiveRollback) -> ActiveRollback:
+    """Starts a rollback that is requested or declined. If the routes are at zero already, it skips ``ZEROING``."""
     if rollback.has_started:
         return rollback
     return replace(rollback, state=State.ZEROING if rollback.zero.since is None else State.HOLDING)
@@ -182,29 +194,64 @@ def _reach_zero(rollback: ActiveRollback) -> ActiveRollback:
     return replace(rollback, state=State.HOLDING) if rollback.state is State.ZEROING else rollback
 
 
+# -- what a pass has read
+
+
 def _observe(rollback: ActiveRollback, cluster: CanarySnapshot, record: Rollback | None) -> ActiveRollback:
-    since = (rollback.zero.since or cluster.now) if cluster.receives_no_traffic else None
-    if since != rollback.zero.since:
-        rollback = replace(rollback, zero=replace(rollback.zero, since=since))
+    """The rollback after a pass has read the cluster and the record."""
+    rollback = _update_periods(rollback, cluster)
+    rollback = _update_abort(rollback, cluster)
+    if not rollback.request.revision:
+        rollback = _add_revision(rollback, cluster)
+    if record is not None:
+        rollback = _follow_record(rollback, record, cluster.now)
+    return rollback if rollback.zero.since is None else _reach_zero(rollback)
+
+
+def _update_periods(rollback: ActiveRollback, cluster: CanarySnapshot) -> ActiveRollback:
+    """Notes since when the canary has had no traffic, and since when its object has been missing.
+
+    An interruption restarts a period. If passes see 0% at second 1, 10% at second 2 and 0% at second 3, the canary has
+    had no traffic since second 3.
+    """
+    zero_since = (rollback.zero.since or cluster.now) if cluster.receives_no_traffic else None
+    if zero_since != rollback.zero.since:
+        rollback = replace(rollback, zero=replace(rollback.zero, since=zero_since))
+
     missing_since = (rollback.canary_missing_since or cluster.now) if cluster.canary is None else None
     if missing_since != rollback.canary_missing_since:
         rollback = replace(rollback, canary_missing_since=missing_since)
-    if cluster.canary and cluster.canary.abort_requested and cluster.workload and not rollback.abort.template:
+    return rollback
+
+
+def _update_abort(rollback: ActiveRollback, cluster: CanarySnapshot) -> ActiveRollback:
+    """Notes the pod template when the abort is first observed, and whether the abort must end a rollback window."""
+    canary = cluster.canary
+    if canary is None:
+        return rollback
+
+    if canary.abort_requested and cluster.workload is not None and not rollback.abort.template:
         rollback = replace(rollback, abort=replace(rollback.abort, template=cluster.workload.template_hash))
-    if cluster.canary and cluster.canary.is_in_rollback_window:
+    if canary.is_in_rollback_window:
         rollback = replace(rollback, abort=replace(rollback.abort, ends_rollback_window=True))
-    if not rollback.request.revision:
-        rollback = _add_revision(rollback, cluster)
-    if record is not None and record.is_accepted and not record.is_finished:
+    return rollback
+
+
+def _follow_record(rollback: ActiveRollback, record: Rollback, now: datetime.datetime) -> ActiveRollback:
+    """Takes over what another replica or a person has written into the record."""
+    if record.is_accepted and not record.is_finished:
         rollback = _start(rollback)  # another replica has evaluated the request
-    if record is not None and record.released_by and rollback.released_since is None:
+    if record.released_by and rollback.released_since is None:
         # A refused write to zero does not mean that the restoration is refused.
-        rollback = replace(rollback, released_since=cluster.now, writes=replace(rollback.writes, refused=""))
-    return rollback if since is None else _reach_zero(rollback)
+        rollback = replace(rollback, released_since=now, writes=replace(rollback.writes, refused=""))
+    return rollback
 
 
 def _add_revision(rollback: ActiveRollback, cluster: CanarySnapshot) -> ActiveRollback:
-    """A rollback can begin before the workload is known. A revision that is older than the rollback is not new."""
+    """Gives the canary's revision to a rollback that has none, because it began before the workload was known.
+
+    Only a revision that is older than the rollback counts. One whose analysis began later is a new revision.
+    """
     canary = cluster.canary
     request = rollback.request
     if canary is None or canary.analysis_started_at is None or canary.analysis_started_at > request.received_at:
@@ -212,24 +259,34 @@ def _add_revision(rollback: ActiveRollback, cluster: CanarySnapshot) -> ActiveRo
     return replace(rollback, request=replace(request, revision=canary.revision))
 
 
+# -- what the steps of a plan have achieved
+
+
 def _add_results(rollback: ActiveRollback, executed: Executed) -> ActiveRollback:
+    """The rollback after the steps of a plan have ended, with or without an error."""
     snapshot = executed.snapshot
     request = rollback.request
     corrections = rollback.corrections
     writes = rollback.writes
     abort = rollback.abort
+
     is_by_replicas = snapshot.is_by_replicas
     # A fix brings its own weight, which waits for its pods. Nobody has undone the rollback.
-    is_fix = snapshot.canary is not None and rollback.request.revision not in {"", snapshot.canary.revision}
+    is_fix = snapshot.canary is not None and request.revision not in {"", snapshot.canary.revision}
+    is_correction = executed.is_correction and not is_fix
     for result in executed.results:
         writes = _add_scaling(writes, result) if is_by_replicas else _add_write(writes, result, snapshot.now)
-        corrections = _count(corrections, result, is_correction=executed.is_correction and not is_fix)
+        corrections = _count_corrections(corrections, result, is_correction=is_correction)
         if isinstance(result.step, AbortRollout):
             abort = _add_abort(abort, result, snapshot)
-    if not any(isinstance(result.step, SetRouteToZero) for result in executed.results):
+
+    has_tried_routes = any(isinstance(result.step, SetRouteToZero) for result in executed.results)
+    if not has_tried_routes:
         writes = replace(writes, failing_since=None)
+
     succeeded = {type(result.step) for result in executed.results if result.error is None}
-    if succeeded & {SetRouteToZero, AbortRollout, ScaleCanaryToZero}:
+    counts_for_rate_limit = bool(succeeded & {SetRouteToZero, AbortRollout, ScaleCanaryToZero})
+    if counts_for_rate_limit:
         corrections = replace(corrections, full_at=correction_rate.add_correction(corrections.full_at, snapshot.now))
     if SetRouteToZero in succeeded:
         request = rollback_records.add_route_changes(request, snapshot)
@@ -238,7 +295,10 @@ def _add_results(rollback: ActiveRollback, executed: Executed) -> ActiveRollback
 
 
 def _add_write(writes: WriteFacts, result: StepResult, sent_at: datetime.datetime) -> WriteFacts:
-    """A route write that cannot succeed soon counts as refused, which escalates and starts the fallback."""
+    """Notes the result of a route write or of a fallback.
+
+    A route write that cannot succeed soon counts as refused, which escalates and starts the fallback.
+    """
     match result.step, result.error:
         case SetRouteToZero(), None:
             return replace(writes, refused="")
@@ -257,7 +317,7 @@ def _add_write(writes: WriteFacts, result: StepResult, sent_at: datetime.datetim
 
 
 def _add_scaling(writes: WriteFacts, result: StepResult) -> WriteFacts:
-    """For a canary by replicas, the scale-down is the rollback, and no fallback."""
+    """Notes whether the scale-down of a canary by replicas was refused. It is the rollback itself, and no fallback."""
     if not isinstance(result.step, ScaleCanaryToZero):
         return writes
     is_refused = isinstance(result.error, errors.Rejected | errors.AdmissionFailed)
@@ -267,16 +327,22 @@ def _add_scaling(writes: WriteFacts, result: StepResult) -> WriteFacts:
 def _add_failed_write(
     writes: WriteFacts, error: errors.ExternalError, sent_at: datetime.datetime, now: datetime.datetime
 ) -> WriteFacts:
-    since = writes.failing_since or sent_at
+    """Notes a route write that the API server could not serve. ``AdmissionFailed`` counts as refused at once.
+
+    Other errors count after ``_WRITE_PATIENCE``. If the first failed write was sent at second 0, a failure at second 5
+    is not refused yet, and one at second 6 is.
+    """
+    failing_since = writes.failing_since or sent_at
     refused = writes.refused
     if isinstance(error, errors.AdmissionFailed):
         refused = str(error)
-    elif now - since >= _WRITE_PATIENCE and not refused:
+    elif now - failing_since >= _WRITE_PATIENCE and not refused:
         refused = f"{error}; the API server or one of its admission webhooks does not work"
-    return replace(writes, failing_since=since, refused=refused)
+    return replace(writes, failing_since=failing_since, refused=refused)
 
 
 def _add_abort(abort: AbortFacts, result: StepResult, snapshot: CanarySnapshot) -> AbortFacts:
+    """Notes the result of an abort, and whether it has ended a pause of the controller."""
     if result.error is not None:
         return _add_failed_abort(abort, result.error, snapshot.now, result.at)
     was_paused = snapshot.canary is not None and snapshot.canary.paused_in_controller
@@ -288,13 +354,17 @@ def _add_abort(abort: AbortFacts, result: StepResult, snapshot: CanarySnapshot) 
 def _add_failed_abort(
     abort: AbortFacts, error: errors.ExternalError, sent_at: datetime.datetime, now: datetime.datetime
 ) -> AbortFacts:
-    """An abort that cannot succeed soon counts as refused, which escalates."""
+    """Notes a failed abort. One that cannot succeed soon counts as refused, which escalates."""
     since = abort.failing_since or sent_at
     is_lasting = isinstance(error, errors.Rejected | errors.AdmissionFailed) or now - since >= _WRITE_PATIENCE
     return replace(abort, failing_since=since, refused=str(error) if is_lasting else abort.refused)
 
 
-def _count(corrections: Corrections, result: StepResult, *, is_correction: bool) -> Corrections:
+def _count_corrections(corrections: Corrections, result: StepResult, *, is_correction: bool) -> Corrections:
+    """Keeps the number of corrections that are not in the record yet.
+
+    Three corrections raise that number to 3. An update that raises the record's count from 4 to 6 lowers it to 1.
+    """
     match result.step, result.error:
         case SetRouteToZero(), None if is_correction:
             return replace(corrections, uncounted=corrections.uncounted + 1, last_at=result.at)
