@@ -54,12 +54,18 @@ ORIGINAL = Renames(below={
 })
 """The renames within an entry of ``status.originals`` of a ``Rollback``."""
 
+OUTAGE_PHASES = {"shared": "cut"}
+"""The phases of an outage before schema version 8."""
+_OUTAGE = Renames(below={"phase": Renames(values=OUTAGE_PHASES)})
+_MEMORY = Renames(below={"outage": _OUTAGE, "neighbor": Renames(below={"outage": _OUTAGE})})
+
 CANARY_REVISION = Renames(below={
     "spec": Renames({"template": "templateHash"}),
     "status": Renames(
         {"run": "attempt", "began": "startedAt", "configs": "configHash", "acts": "annotations",
          "dropped": "droppedEntries"},
         below={
+            "checks": Renames(below={"verdict": Renames(below={"memory": _MEMORY})}),
             "gates": Renames({"refusingSince": "closedSince"}, below={"reason": Renames(values=REASONS)}),
             "timeline": Renames({"last": "lastAt"}, below={"kind": Renames(values={"act": "action"})}),
             "notices": _NOTICES,

@@ -100,8 +100,6 @@ class OutagePhase(enum.StrEnum):
     revision."""
     CUT = "cut"
     """The canary has a strike, which shows whether it is the cause."""
-    SHARED = "shared"
-    """Another name for ``cut``. Only records before schema version 8 have it."""
     ROLLED_BACK = "rolled-back"
     RECOVERED = "recovered"
     """The service has recovered after the rollback."""
@@ -231,8 +229,6 @@ class Recovery:
     """When the canary lost its traffic."""
     weight: float = 0.0
     """The weight at which the harm began, in percent."""
-    follows_weight: bool = False
-    """The harm began shortly after the weight had risen. Only records before schema version 9 have this field."""
     is_prompt: bool = False
     """The outage ended within the usual time of a strike."""
 

@@ -19,7 +19,6 @@ CHECK_DEPENDENCIES = advice.CHECK_DEPENDENCIES
 START_PODS = Advice("Start the pods, correct the labels of the subset, or remove the rule.")
 _MAX_PROBLEMS = 3
 _CANNOT_TELL = "The gateway counts both versions together, so Pullback cannot tell whether the canary fails too."
-_STRUCK = frozenset({OutagePhase.CUT, OutagePhase.SHARED})
 
 
 def read_outage(record: CanaryRevision | None) -> Outage | None:
@@ -42,7 +41,7 @@ def describe_restricted(outage: Outage, canary: Canary) -> Account | None:
         if not controller_of(canary).can_stop(canary):
             state = "is under suspicion"
             why = f"{why} {releases.NOT_HELD}"
-    elif outage.phase in _STRUCK:
+    elif outage.phase is OutagePhase.CUT:
         state = "has a strike"
         why = "The canary has a strike, which shows whether it is the cause."
     else:

@@ -464,10 +464,10 @@ spec:
                                     - only-stable
                                     - tolerated
                                     - cut
-                                    - shared
                                     - rolled-back
                                     - recovered
                                     - unrecovered
+                                    - shared
                                   evidence:
                                     description: What was seen.
                                     type: string
@@ -565,11 +565,11 @@ spec:
                                     weight:
                                       description: The weight at which the harm began, in percent.
                                       type: number
-                                    followsWeight:
-                                      description: The harm began shortly after the weight had risen. Only records before schema version 9 have this field.
-                                      type: boolean
                                     prompt:
                                       description: The outage ended within the usual time of a strike.
+                                      type: boolean
+                                    followsWeight:
+                                      description: Deprecated. Only records before schema version 9 have it.
                                       type: boolean
                               bakeEndsAt:
                                 description: The end of the bake. Set while the service is compared with its baseline, after a promotion or a rollback.
@@ -598,10 +598,10 @@ spec:
                                         - only-stable
                                         - tolerated
                                         - cut
-                                        - shared
                                         - rolled-back
                                         - recovered
                                         - unrecovered
+                                        - shared
                                       evidence:
                                         description: What was seen.
                                         type: string

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from daemon.kubernetes.records import verdict_fields
+from daemon.kubernetes.records.revision_client import read_revision
 from daemon.sandbox.kubernetes_api import KubernetesApi
 from tests.support.builders import objects as builders
 from tests.support.cluster import released
@@ -113,6 +114,14 @@ def test_the_memory_of_an_earlier_detection_is_read():
         assert memory.outage.since == datetime.datetime.fromisoformat(stored["memory"]["outage"]["since"])
         assert memory.baselines[0].recent[0].requests > 0
     assert [recovery.weight for recovery in recovered.recoveries] == [20]
+
+
+def test_an_earlier_name_of_a_phase_counts_as_the_present_one():
+    objects = [entry["object"] for entry in released.read(f"state-{released.OUTAGES}.yaml")["objects"]]
+    stored = [found for found in objects if found["kind"] == "CanaryRevision"][1]
+    assert stored["status"]["checks"][0]["verdict"]["memory"]["outage"]["phase"] == "shared"
+    stored["metadata"].setdefault("creationTimestamp", "2026-12-30T16:00:00Z")
+    assert read_revision(stored).detection.verdict.memory.outage.phase == "cut"
 
 
 def test_the_harm_of_earlier_outages_and_a_failing_caller_are_read():

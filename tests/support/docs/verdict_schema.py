@@ -9,6 +9,7 @@ import pydantic
 import yaml
 
 from daemon.kubernetes.records.verdict_fields import StoredVerdict
+from daemon.migrations import names
 from daemon.model.verdict import CanaryVerdict
 
 DEFINITION = "helm/pullback/crds/canaryrevisions.pullback.dev.yaml"
@@ -43,11 +44,20 @@ def _inline(schema, definitions):
     return inlined
 
 
+def _add_earlier_forms(memory):
+    """The API server must still accept what earlier releases have stored."""
+    for outage in (memory["outage"], memory["neighbor"]["properties"]["outage"]):
+        outage["properties"]["phase"]["enum"] += names.OUTAGE_PHASES
+    unused = {"description": "Deprecated. Only records before schema version 9 have it.", "type": "boolean"}
+    memory["recoveries"]["items"]["properties"]["followsWeight"] = unused
+
+
 def definition():
     document = _Described.model_json_schema()
     schema = _inline(document, document["$defs"]) | {"description": CanaryVerdict.__doc__}
     for name, field in _Model.model_json_schema()["$defs"]["CanaryVerdict"]["properties"].items():
         schema["properties"][name] = {"description": field["description"]} | schema["properties"][name]
+    _add_earlier_forms(schema["properties"]["memory"]["properties"])
     text = (Path(__file__).parents[3] / DEFINITION).read_text("utf-8")
     found = re.search(rf"^( +){re.escape(_BEGIN)}.*?{re.escape(_END)}", text, re.DOTALL | re.MULTILINE)
     generated = _BEGIN + yaml.safe_dump({"verdict": schema}, sort_keys=False, width=200) + _END

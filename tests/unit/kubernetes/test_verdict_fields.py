@@ -50,7 +50,7 @@ MEMORY = release_memory.ReleaseMemory(
         release_memory.StoredBaseline(release_memory.Source.GATEWAYS, 25, (SERVED,), (SERVED,), is_broken=True),
     ),
     outage=OUTAGE,
-    recoveries=(release_memory.Recovery(AT, 20, True, True),),
+    recoveries=(release_memory.Recovery(AT, 20, True),),
     bake_ends_at=AT,
     pods_since=AT,
     neighbor=release_memory.NeighborOutage("front", OUTAGE, ("podinfo",), is_over=True),

@@ -44,8 +44,6 @@ _NOTICE_SECONDS = 30.0
 """People hear of a hold once its outage has lasted so long."""
 _CONTINUING = frozenset({OutagePhase.ONLY_STABLE, OutagePhase.TOLERATED})
 """The phases in which the release continues."""
-AT_ZERO = frozenset({OutagePhase.CUT, OutagePhase.SHARED})
-"""The phases in which the canary has a strike."""
 
 
 class Circumstances(NamedTuple):
@@ -73,7 +71,7 @@ def advance(memory: ReleaseMemory, outage: Outage, trouble: Trouble | None, circ
     if outages.is_forgotten(outage, at):
         return Step(_with_outage(memory, None))
     if outages.has_ended(outage, at):
-        if outage.phase in AT_ZERO:
+        if outage.phase is OutagePhase.CUT:
             return Step(_end_strike(memory, outage, circumstances))
         return Step(_with_outage(memory, None))
 
@@ -92,7 +90,7 @@ def advance(memory: ReleaseMemory, outage: Outage, trouble: Trouble | None, circ
             outage = enter(outage, OutagePhase.TOLERATED, at)
         case Effect.HOLD if outage.phase is not OutagePhase.HELD and outage.is_overdue:
             outage = enter(outage, OutagePhase.HELD, at)
-        case Effect.STRIKE if outage.phase not in AT_ZERO:
+        case Effect.STRIKE if outage.phase is not OutagePhase.CUT:
             outage = enter(outage, OutagePhase.CUT, at)
         case Effect.ROLLBACK:
             evidence = f"{outage.evidence}; {_give_reason(memory, outage, case)}"
@@ -151,7 +149,7 @@ def _can_strike(memory: ReleaseMemory, outage: Outage, circumstances: Circumstan
 
 def _has_strike_failed(memory: ReleaseMemory, outage: Outage, circumstances: Circumstances) -> bool:
     """Whether the canary keeps its traffic although the route has had time: 15 seconds of a strike of 60."""
-    struck_seconds = seconds_between(outage.changed_at, circumstances.at) if outage.phase in AT_ZERO else 0.0
+    struck_seconds = seconds_between(outage.changed_at, circumstances.at) if outage.phase is OutagePhase.CUT else 0.0
     return _keeps_traffic(memory, outage) and struck_seconds > _CUT_PART * circumstances.strike_seconds
 
 
@@ -253,7 +251,7 @@ def apply(verdict: CanaryVerdict) -> CanaryVerdict:
         if verdict.is_struck or verdict.has_no_ready_pod or _needs_first_weight(verdict.memory, outage):
             return verdict
         return dataclasses.replace(held, is_lasting=outage.seconds >= _NOTICE_SECONDS)
-    if outage.phase in AT_ZERO:
+    if outage.phase is OutagePhase.CUT:
         return dataclasses.replace(held, is_struck=True, is_lasting=False)
 
     is_latency = bool(outage.symptom.slower_than)

@@ -25,7 +25,7 @@ _LATE_ANSWER_SECONDS = 45.0
 """The time from the first harm by a canary until its strike, and then until the clients of its last requests give
 up."""
 _MOST_NAMED = 20
-_OPEN = frozenset({OutagePhase.HELD, OutagePhase.TOLERATED, OutagePhase.CUT, OutagePhase.SHARED})
+_OPEN = frozenset({OutagePhase.HELD, OutagePhase.TOLERATED, OutagePhase.CUT})
 
 
 class Report(NamedTuple):

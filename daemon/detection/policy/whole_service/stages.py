@@ -252,10 +252,6 @@ def judge_promoted(
 def judge_ended(service: Service, outage: Outage, at: datetime.datetime, *, is_rolled_back: bool) -> Outage | None:
     """Follows the outage of a release that has ended without a promotion, also if other evidence has caused the
     rollback."""
-    if (
-        is_rolled_back
-        and outage.is_real
-        and outage.phase in {OutagePhase.HELD, OutagePhase.TOLERATED, *analysis.AT_ZERO}
-    ):
+    if is_rolled_back and outage.is_real and outage.phase in {OutagePhase.HELD, OutagePhase.TOLERATED, OutagePhase.CUT}:
         outage = analysis.roll_back(outage, at)
     return outages.follow_rollback(outage, at, has_pods=service.first_pod is not None)

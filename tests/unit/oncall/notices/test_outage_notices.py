@@ -54,7 +54,6 @@ def find(phase, style, *, delivered=(), has_pods=False, seconds=0, sums=_NO_REQU
     [
         (OutagePhase.HELD, {"is_lasting": True}, "is held, because the whole service is worse"),
         (OutagePhase.CUT, {"is_struck": True}, "has a strike, because the whole service is worse"),
-        (OutagePhase.SHARED, {"is_struck": True}, "has a strike, because the whole service is worse"),
         (OutagePhase.RECOVERED, {}, "has recovered after its rollback"),
     ],
 )

@@ -166,7 +166,7 @@ def _explain(cause: Cause, stored_evidence: str, facts: StatusFacts) -> str:
     """Says why the detection restricts the release. Empty if an outage is the reason, which is a cause of its own."""
     outage = facts.verdict.memory.outage
     neighbor = facts.verdict.memory.neighbor
-    if outage is not None and outage.phase in {OutagePhase.CUT, OutagePhase.SHARED}:
+    if outage is not None and outage.phase is OutagePhase.CUT:
         return ""
     is_own_outage = outage is not None and (outage.phase is OutagePhase.HELD or outage.needs_person)
     if cause is Cause.SUSPICION and (is_own_outage or (neighbor is not None and not neighbor.is_over)):
