@@ -9,8 +9,9 @@ import operator
 from collections.abc import Mapping
 from typing import Any
 
-from daemon.migrations import names, verdicts
+from daemon.migrations import names, sentences, verdicts
 from daemon.model.revision import CanaryRevision, Changes, EntryKind, Milestones
+from daemon.model.rollback import Rollback
 from daemon.util.parsing.lenient import at, sequence
 
 _INGRESS_MATCH = ("host", "path", "pathType")
@@ -36,13 +37,20 @@ def upgrade_revision(document: Mapping[str, Any]) -> Mapping[str, Any]:
     return upgraded
 
 
+def complete_rollback(record: Rollback) -> Rollback:
+    """Adds the facts of a ``Rollback`` that an earlier release has stored only in texts."""
+    return dataclasses.replace(record, follow_ups=tuple(map(sentences.complete_follow_up, record.follow_ups)))
+
+
 def complete_revision(record: CanaryRevision) -> CanaryRevision:
-    """Adds the facts that an earlier release has stored only in texts."""
+    """Adds the facts of a ``CanaryRevision`` that an earlier release has stored only in texts."""
     checks = tuple(map(verdicts.complete_check, record.checks))
     milestones = _read_milestones(record) if record.milestones == Milestones() else record.milestones
-    if milestones == record.milestones and all(map(operator.is_, checks, record.checks, strict=True)):
+    timeline = tuple(map(sentences.complete_entry, record.timeline))
+    is_complete = all(map(operator.is_, (*checks, *timeline), (*record.checks, *record.timeline), strict=True))
+    if is_complete and milestones == record.milestones:
         return record
-    return dataclasses.replace(record, checks=checks, milestones=milestones)
+    return dataclasses.replace(record, checks=checks, milestones=milestones, timeline=timeline)
 
 
 def _read_milestones(record: CanaryRevision) -> Milestones:

@@ -77,8 +77,8 @@ class EntryKind(enum.StrEnum):
 class TimelineEntry:
     """One entry of the timeline. Repeated events within one stage share one entry.
 
-    Events with the same ``key`` count as the same. ``text`` describes the last of them, which happened at ``last_at``
-    (None if there was only one).
+    Events with the same ``key`` count as the same. ``text`` and the facts describe the last of them, which happened
+    at ``last_at`` (None if there was only one).
     """
 
     at: datetime.datetime
@@ -87,6 +87,12 @@ class TimelineEntry:
     text: str
     count: int = 1
     last_at: datetime.datetime | None = None
+    subject: str = dataclasses.field(default="", kw_only=True)
+    """The name of an alert, or the evidence of a hold. Empty for other events."""
+    is_firing: bool = dataclasses.field(default=False, kw_only=True)
+    """The alert fires, and is not resolved."""
+    is_ignored: bool = dataclasses.field(default=False, kw_only=True)
+    """The alert has had no effect."""
 
     @property
     def is_by_person(self) -> bool:

@@ -147,6 +147,10 @@ class FollowUp:
     detail: str
     at: datetime.datetime
     saved_values: Mapping[str, str] | None = None
+    drift: str = dataclasses.field(default="", kw_only=True)
+    """Says which routes the GitOps object has raised, and which commit prevents that. Empty for a Helm release."""
+    routes: tuple[str, ...] = dataclasses.field(default=(), kw_only=True)
+    """The routes that ``drift`` names, each as ``KIND NAMESPACE/NAME``."""
 
     @property
     def is_finished(self) -> bool:

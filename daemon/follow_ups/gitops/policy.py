@@ -195,15 +195,27 @@ def original_fields(suspension: Suspension, owner: GitOpsOwner) -> dict[str, str
 def build_follow_up(record: Rollback, drift: WeightDrift, *, suspends: bool, now: datetime.datetime) -> FollowUp | None:
     """The new or extended entry of the record for a drift. ``None`` if the record contains it already."""
     present = record.follow_up(drift.owner.kind, drift.owner.path)
+    route = str(drift.route)
     if present is None:
         can_suspend = suspends and bool(drift.owner.name) and not record.is_drill
         state = FollowUpState.PENDING if can_suspend else FollowUpState.MANUAL_ACTION
         detail = f"{drift.owner} ({drift.manager}) raised {drift.route}; to prevent this, {drift.advice}"
-        return FollowUp(drift.owner.kind, name=drift.owner.path, state=state, detail=_truncate_detail(detail), at=now)
-    extended = f"{present.detail}; also {drift.advice}"
-    if str(drift.route) in present.detail or len(extended) > _MAX_DETAIL_LENGTH:
+        return FollowUp(
+            drift.owner.kind,
+            name=drift.owner.path,
+            state=state,
+            detail=_truncate_detail(detail),
+            at=now,
+            drift=_truncate_detail(detail),
+            routes=(route,),
+        )
+
+    addition = f"; also {drift.advice}"
+    if route in present.routes or len(present.detail + addition) > _MAX_DETAIL_LENGTH:
         return None
-    return replace(present, detail=extended)
+    return replace(
+        present, detail=present.detail + addition, drift=present.drift + addition, routes=(*present.routes, route)
+    )
 
 
 def after_suspension(before: FollowUp, owner: GitOpsOwner, now: datetime.datetime) -> FollowUp:
@@ -215,7 +227,7 @@ def after_suspension(before: FollowUp, owner: GitOpsOwner, now: datetime.datetim
             f"{owner} is suspended until this rollback ends, so it deploys nothing, not even a fix "
             "(pullback release ends the rollback)"
         )
-    detail = f"{effect}; {_describe_drift(before)}"
+    detail = f"{effect}; {before.drift}"
     return replace(before, state=FollowUpState.SUSPENDED, detail=_truncate_detail(detail), at=now)
 
 
@@ -223,7 +235,7 @@ def after_attempt(before: FollowUp, action: str, problem: str) -> FollowUp:
     """The entry of the record after a failed attempt that will be repeated."""
     if before.is_finished:
         return before
-    return replace(before, detail=_truncate_detail(f"{action}: {problem}; {_describe_drift(before)}"))
+    return replace(before, detail=_truncate_detail(f"{action}: {problem}; {before.drift}"))
 
 
 def after_failure(
@@ -231,7 +243,7 @@ def after_failure(
 ) -> FollowUp:
     """The entry of the record after the last attempt. ``needs_restore`` says that the object can still have a stored
     value to remove."""
-    detail = _truncate_detail(f"{reason}; {_describe_drift(before)}")
+    detail = _truncate_detail(f"{reason}; {before.drift}")
     return replace(
         before, state=state, detail=detail, at=now, saved_values=before.saved_values if needs_restore else None
     )
@@ -266,13 +278,9 @@ def after_resumption(
         case _:
             result = FollowUpState.NOT_NEEDED
             detail = f"{owner} has no suspension of this rollback"
-    return replace(before, state=result, detail=_truncate_detail(detail), at=now, saved_values=None)
-
-
-def _describe_drift(follow_up: FollowUp) -> str:
-    """The part of the detail that names the raised route and the commit that prevents it."""
-    start = follow_up.detail.find(f"{follow_up.kind} {follow_up.name} (")
-    return follow_up.detail[max(0, start) :]
+    return replace(
+        before, state=result, detail=_truncate_detail(detail), at=now, saved_values=None, drift="", routes=()
+    )
 
 
 def _truncate_detail(detail: str) -> str:

@@ -54,7 +54,9 @@ _UNKNOWN: Mapping[type, enum.Enum] = {
 unreadable."""
 _KEYS: Mapping[type, str] = {DeliveryState: "channel", ImageDigest: "image"}
 """The field that identifies a list entry of each class. An entry without it is left out."""
-_SPARSE = frozenset({"stable_pods", "is_suppressed", "matched_by"})
+_SPARSE = frozenset(
+    {"stable_pods", "is_suppressed", "matched_by", "subject", "is_firing", "is_ignored", "drift", "routes"}
+)
 """The fields whose default is not written, because older definitions lack them."""
 _FIELD_WRITERS: Mapping[str, Callable[[Any], Any]] = {
     **dict.fromkeys(("detail", "error", "message"), lambda text: text[: status_fields.MAX_TEXT_LENGTH]),

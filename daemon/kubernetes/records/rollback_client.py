@@ -209,7 +209,7 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
     }
     stored_status = defaults | {name: value for name, value in status.items() if value}
 
-    return Rollback(
+    record = Rollback(
         namespace=namespace,
         name=metadata["name"],
         uid=str(metadata.get("uid", "")),
@@ -232,6 +232,7 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
         cleanup=_read_cleanup(status.get("cleanup"), namespace),
         **record_codec.read_fields(StatusPatch, stored_status, _STATUS - {"revision", "seconds_to_zero", "cleanup"}),
     )
+    return records.complete_rollback(record)
 
 
 def _read_failure(section: Mapping[str, Any]) -> ControllerFailure | None:

@@ -258,13 +258,14 @@ class LimitTask(Task):
         old, new = (one.current_hold if one.is_held else None for one in (before, after))
         if new is not None and (old is None or old.evidence != new.evidence):
             key = "strike" if new.cause is Cause.STRIKE else "hold"
-            self._record(after, EntryKind.CHECK, key, f"a {key} begins: {new.evidence}")
+            self._record(after, EntryKind.CHECK, key=key, text=f"a {key} begins: {new.evidence}", subject=new.evidence)
         elif old is not None and new is None:
             self._record(after, EntryKind.CHECK, "end of hold", "the hold ends")
 
-    def _record(self, canary: Canary, kind: EntryKind, key: str, text: str) -> None:
+    def _record(self, canary: Canary, kind: EntryKind, key: str, text: str, *, subject: str = "") -> None:
         self._observer.hold_changed(canary.ref, text)
-        entries = timeline.PendingEntries(entries=(TimelineEntry(self._clock.now(), kind, key, text),))
+        entry = TimelineEntry(at=self._clock.now(), kind=kind, key=key, text=text, subject=subject)
+        entries = timeline.PendingEntries(entries=(entry,))
         self._revision_recorder.add_entries(canary.ref, CURRENT_REVISION, entries)
 
 

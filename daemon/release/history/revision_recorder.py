@@ -470,9 +470,17 @@ class TimelineObserver(Observer):
             return  # each poll would add the same entry
         state = "fires" if alert.firing else "is resolved"
         effect = _EFFECTS.get(decision.verdict) or f"ignored, {decision.detail}"
-        text = f"{alert.name or alert.fingerprint} {state}: {effect} ({decision.reason})"
-        key = f"{alert.fingerprint} {alert.firing} {decision.reason}"
-        self._add_entry(canary, TimelineEntry(self._clock.now(), EntryKind.ALERT, key, text))
+        name = alert.name or alert.fingerprint
+        entry = TimelineEntry(
+            at=self._clock.now(),
+            kind=EntryKind.ALERT,
+            key=f"{alert.fingerprint} {alert.firing} {decision.reason}",
+            text=f"{name} {state}: {effect} ({decision.reason})",
+            subject=name,
+            is_firing=alert.firing,
+            is_ignored=decision.verdict not in _EFFECTS,
+        )
+        self._add_entry(canary, entry)
 
     @override
     def alert_missed(self, missed: MissedAlert) -> None:

@@ -848,6 +848,15 @@ spec:
                       text:
                         description: The event as text.
                         type: string
+                      subject:
+                        description: The name of an alert, or the evidence of a hold.
+                        type: string
+                      firing:
+                        description: The alert fires, and is not resolved.
+                        type: boolean
+                      ignored:
+                        description: The alert has had no effect.
+                        type: boolean
                       count:
                         description: How often it happened within one stage.
                         type: integer

@@ -472,6 +472,15 @@ spec:
                         description: Since when it is in this state.
                         type: string
                         format: date-time
+                      drift:
+                        description: Which routes the GitOps object has raised, and which commit prevents that.
+                        type: string
+                      routes:
+                        description: The routes that the GitOps object has raised.
+                        type: array
+                        items:
+                          description: One route as KIND NAMESPACE/NAME.
+                          type: string
                       undo: {description: Deprecated name of savedValues., type: object, x-kubernetes-preserve-unknown-fields: true}
                       savedValues:
                         description: Original values, which are restored when the rollback ends.

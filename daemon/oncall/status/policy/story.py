@@ -26,7 +26,7 @@ def list_strikes(record: CanaryRevision | None) -> list[Interruption]:
 def list_holds(record: CanaryRevision | None) -> list[Interruption]:
     entries = (entry for entry in (record.timeline if record else ()) if entry.kind is EntryKind.CHECK)
     return [
-        Interruption(entry.at, without_statistics(entry.text.partition(": ")[2]), entry.count)
+        Interruption(entry.at, without_statistics(entry.subject), entry.count)
         for entry in entries
         if entry.key == "hold"
     ]

@@ -749,7 +749,7 @@ def _without_details(record: CanaryRevision) -> CanaryRevision:
     time = record.created_at
     return dataclasses.replace(
         record,
-        timeline=tuple(dataclasses.replace(entry, text="", count=1, last_at=None) for entry in record.timeline),
+        timeline=tuple(TimelineEntry(entry.at, entry.kind, entry.key, text="") for entry in record.timeline),
         gates=tuple(dataclasses.replace(gate, detail="", at=time) for gate in record.gates),
         checks=tuple(dataclasses.replace(check, detail="", at=time, stored_verdict=None) for check in record.checks),
     )

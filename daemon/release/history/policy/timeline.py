@@ -30,9 +30,9 @@ _SEPARATORS = frozenset({EntryKind.STAGE, EntryKind.PHASE})
 
 def add_entry(record: CanaryRevision, entry: TimelineEntry) -> CanaryRevision:
     """The record with this entry, or with a higher count of the same entry."""
-    text = " ".join(entry.text.split())[:MAX_ENTRY_LENGTH]
-    key = _limit_key(entry.key)
-    entry = dataclasses.replace(entry, text=text, key=key)
+    entry = dataclasses.replace(
+        entry, text=_limit_text(entry.text), subject=_limit_text(entry.subject), key=_limit_key(entry.key)
+    )
     entries = list(record.timeline)
     index = None if entry.kind in _SEPARATORS else _find_same(entries, entry)
     if index is not None:
@@ -56,6 +56,10 @@ def _limit_entries(entries: list[TimelineEntry]) -> list[TimelineEntry]:
     return [entry for index, entry in enumerate(entries) if index not in deleted]
 
 
+def _limit_text(text: str) -> str:
+    return " ".join(text.split())[:MAX_ENTRY_LENGTH]
+
+
 def _limit_key(key: str) -> str:
     if len(key) <= _MAX_KEY_LENGTH:
         return key
@@ -63,11 +67,13 @@ def _limit_key(key: str) -> str:
 
 
 def merge_entries(entry: TimelineEntry, repeated: TimelineEntry) -> TimelineEntry:
-    """Merges an entry and its repetition into one, with the latest text and the sum of the counts."""
+    """Merges an entry and its repetition into one, with the latest text and facts, and the sum of the counts."""
     last = _last_time(entry)
     repeated_last = _last_time(repeated)
-    text = repeated.text if repeated_last >= last else entry.text
-    return dataclasses.replace(entry, text=text, count=entry.count + repeated.count, last_at=max(last, repeated_last))
+    latest = repeated if repeated_last >= last else entry
+    return dataclasses.replace(
+        latest, at=entry.at, count=entry.count + repeated.count, last_at=max(last, repeated_last)
+    )
 
 
 def _last_time(entry: TimelineEntry) -> datetime.datetime:
@@ -191,7 +197,6 @@ _GATES = {
     WebhookType.CONFIRM_TRAFFIC_INCREASE: "higher weight",
     WebhookType.CONFIRM_PROMOTION: "promotion",
 }
-_IGNORED = ": ignored, "
 
 
 def list_markers(revisions: Iterable[CanaryRevision]) -> list[Marker]:
@@ -204,9 +209,8 @@ def _mark(entry: TimelineEntry) -> Iterator[Marker]:
     first, _, rest = entry.key.partition(" ")
     match entry.kind:
         case EntryKind.ALERT:
-            name, fires, _ = entry.text.partition(" fires: ")
-            tone = Tone.BAD if fires and _IGNORED not in entry.text else Tone.QUIET
-            label = name if fires else f"{entry.text.partition(' is resolved: ')[0]} resolved"
+            tone = Tone.BAD if entry.is_firing and not entry.is_ignored else Tone.QUIET
+            label = entry.subject if entry.is_firing else f"{entry.subject} resolved"
             yield Marker(entry.at, lane=Lane.ALERTS, tone=tone, label=label, text=entry.text)
         case EntryKind.ROLLBACK if first == "raised":
             yield Marker(

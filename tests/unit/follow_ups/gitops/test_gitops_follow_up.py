@@ -474,7 +474,7 @@ def test_a_truncated_detail_contains_no_partial_command() -> None:
     far = dataclasses.replace(REF, namespace="n" * 63, name="r" * 253)
     pointers = [f"/spec/http/{rule}/route/0/weight" for rule in range(6)]
     long = describe_ignore_rule(APPS, far, "networking.istio.io", pointers, has_rollout=False)
-    before = dataclasses.replace(follow_up(PENDING), detail=long)
+    before = dataclasses.replace(follow_up(PENDING), detail=long, drift=long)
     detail = after_attempt(before, "x" * 300, "no answer").detail
     assert len(detail) <= 1024
     assert "kubectl" not in detail
