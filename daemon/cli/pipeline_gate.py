@@ -40,6 +40,7 @@ class Answer(NamedTuple):
 
     is_open: bool
     detail: str
+    """The reason, without a command."""
     is_rolled_back: bool = False
 
 
@@ -61,7 +62,7 @@ def ask(gate: WebhookType, view: ClusterView, settings: Settings, canary: Canary
     answer = gates.preview(gate, canary)
     if answer.opened and (owed_step := _describe_owed_step(snapshot, gate, is_judged=is_judged)):
         return Answer(is_open=False, detail=owed_step)
-    return Answer(is_open=answer.opened, detail=answer.decision.detail)
+    return Answer(is_open=answer.opened, detail=answer.decision.plain_detail)
 
 
 def _describe_lag_of_pods(snapshot: GateSnapshot, workload: Workload) -> str:

@@ -101,7 +101,11 @@ class _Bake:
     def finding(self, canary: Canary) -> RequestFinding | None:
         """Returns the first lasting harm of the promoted version, or None."""
         lasting = (sign for sign in self.signs(canary) if sign.level is Level.LASTING)
-        return next((RequestFinding(sign.text, sign.is_latency, sign.rule) for sign in lasting), None)
+        findings = (
+            RequestFinding(sign.text, sign.is_latency, sign.rule, is_older_trouble=sign.is_older_trouble)
+            for sign in lasting
+        )
+        return next(findings, None)
 
 
 class RequestMonitor:
@@ -213,7 +217,7 @@ class RequestMonitor:
         verdict = self.verdict(canary)
         if verdict is None or verdict.state is not VerdictState.FAILING:
             return None
-        return RequestFinding(verdict.evidence, verdict.is_latency, verdict.rule)
+        return RequestFinding(verdict.evidence, verdict.is_latency, verdict.rule, false_alarm=verdict.false_alarm)
 
     def profile(self, canary: Canary) -> DetectionProfile:
         """Returns the detection profile of the canary. An unknown profile counts as the default."""

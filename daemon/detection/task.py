@@ -14,7 +14,8 @@ from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryRef
 from daemon.model.decision import Reason
 from daemon.model.measurements import RequestFinding
 from daemon.model.revision import newest
-from daemon.model.rollback import NewRollback, Rollback, Trigger
+from daemon.model.rollback import Grounds, NewRollback, Rollback, Trigger
+from daemon.model.verdict import add_false_alarm
 from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy.rollback_records import next_record_name
 from daemon.rollback.rollback_start import start_rollback
@@ -55,7 +56,8 @@ class DetectionTask(Task):
             canary=ref,
             revision=canary.revision,
             trigger=Trigger.DETECTION,
-            reason=f"{reason}: {finding.text}",
+            reason=f"{reason}: {add_false_alarm(finding.text, finding.false_alarm)}",
+            grounds=Grounds(reason.value, finding.text, finding.is_older_trouble),
             requested_by=REQUESTED_BY,
             alert=None,
             dry_run=self._dry_run,

@@ -11,7 +11,7 @@ from typing import Any
 
 from daemon.migrations import names, sentences, verdicts
 from daemon.model.revision import CanaryRevision, Changes, EntryKind, Milestones
-from daemon.model.rollback import Rollback
+from daemon.model.rollback import Grounds, Rollback
 from daemon.util.parsing.lenient import at, sequence
 
 _INGRESS_MATCH = ("host", "path", "pathType")
@@ -39,7 +39,11 @@ def upgrade_revision(document: Mapping[str, Any]) -> Mapping[str, Any]:
 
 def complete_rollback(record: Rollback) -> Rollback:
     """Adds the facts of a ``Rollback`` that an earlier release has stored only in texts."""
-    return dataclasses.replace(record, follow_ups=tuple(map(sentences.complete_follow_up, record.follow_ups)))
+    return dataclasses.replace(
+        sentences.complete_message(record),
+        grounds=sentences.read_grounds(record) if record.grounds == Grounds() else record.grounds,
+        follow_ups=tuple(map(sentences.complete_follow_up, record.follow_ups)),
+    )
 
 
 def complete_revision(record: CanaryRevision) -> CanaryRevision:
@@ -47,10 +51,12 @@ def complete_revision(record: CanaryRevision) -> CanaryRevision:
     checks = tuple(map(verdicts.complete_check, record.checks))
     milestones = _read_milestones(record) if record.milestones == Milestones() else record.milestones
     timeline = tuple(map(sentences.complete_entry, record.timeline))
-    is_complete = all(map(operator.is_, (*checks, *timeline), (*record.checks, *record.timeline), strict=True))
+    gates = tuple(map(sentences.complete_gate, record.gates))
+    stored = (*record.checks, *record.timeline, *record.gates)
+    is_complete = all(map(operator.is_, (*checks, *timeline, *gates), stored, strict=True))
     if is_complete and milestones == record.milestones:
         return record
-    return dataclasses.replace(record, checks=checks, milestones=milestones, timeline=timeline)
+    return dataclasses.replace(record, checks=checks, milestones=milestones, timeline=timeline, gates=gates)
 
 
 def _read_milestones(record: CanaryRevision) -> Milestones:

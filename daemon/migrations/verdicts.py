@@ -5,6 +5,7 @@ The prefixes are those of that time. They do not follow a change of today's sent
 
 import dataclasses
 
+from daemon.migrations.sentences import remove_probability
 from daemon.model.gate import CheckState
 from daemon.model.revision import AFTER_ROLLBACK_GATE, DETECTION_GATE, CheckRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState
@@ -22,11 +23,21 @@ def complete_check(check: CheckRecord) -> CheckRecord:
     lacks nothing."""
     if check.gate not in {DETECTION_GATE, AFTER_ROLLBACK_GATE}:
         return check
-    verdict = check.stored_verdict or _read_sentence(check.state, check.detail)
+    verdict = _without_probability(check.stored_verdict or _read_sentence(check.state, check.detail))
     if verdict.state is VerdictState.SUSPECT and verdict.closes_gates is None:  # before schema version 10
         # Also without a known gate: a webhook can reach Pullback by an address that it does not recognise.
         verdict = dataclasses.replace(verdict, closes_gates=check.detail.startswith((_HOLDS, _NO_GATE)))
     return check if verdict is check.stored_verdict else dataclasses.replace(check, stored_verdict=verdict)
+
+
+def _without_probability(verdict: CanaryVerdict) -> CanaryVerdict:
+    """Up to schema version 14, the probability of a false alarm was a part of the evidence. The detail of the check
+    keeps it."""
+    evidence = remove_probability(verdict.evidence)
+    strikes = tuple(strike._replace(evidence=remove_probability(strike.evidence)) for strike in verdict.strikes)
+    if (evidence, strikes) == (verdict.evidence, verdict.strikes):
+        return verdict
+    return dataclasses.replace(verdict, evidence=evidence, strikes=strikes)
 
 
 def _read_sentence(state: CheckState, detail: str) -> CanaryVerdict:

@@ -161,6 +161,13 @@ class GateRecord:
     detail: str
     at: datetime.datetime
     closed_since: datetime.datetime | None = None
+    statement: str = dataclasses.field(default="", kw_only=True)
+    """The ``detail`` without the command that ends it. Empty if it has no command."""
+
+    @property
+    def plain_detail(self) -> str:
+        """The ``detail`` for an account, whose advice has the command."""
+        return self.statement or self.detail
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -32,7 +32,7 @@ _OWN_ENDS = frozenset({"FailureAccepted", "NewRevisionBegan"})
 OLDER_TROUBLE = "the service was in trouble before this release, and still is"
 """Ends the reason of a page about a fix that has not helped. A revert would bring back a version that failed too.
 
-Stored records have this fact only in these words, so they must not change."""
+A replica of 0.12.0 decides by these words, so they must not change."""
 UNDONE_REVERT = "pullback (undone revert)"
 """Who requests the record about a reverted version that is the stable one again. It moves no traffic, and pages."""
 
@@ -67,6 +67,20 @@ class AlertRecord:
     external_url: str = ""
     matched_by: str = ""
     """How Pullback has found the canary of the alert."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Grounds:
+    """``spec.grounds``: the facts in a ``spec.reason`` that Pullback has written."""
+
+    code: str = ""
+    """The value of the ``Reason`` for which Pullback has requested the rollback."""
+    text: str = ""
+    """What was seen, without the code and the probability of a false alarm. Empty if the reason says nothing else."""
+    is_older_trouble: bool = False
+    """The record is a page about a fix that has not helped."""
+    undo: str = ""
+    """Says who has undone which revert. Only the page about an undone revert has it."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -143,6 +157,11 @@ class Rollback:
     proof: tuple[str, ...] = ()
     conditions: tuple[Condition, ...] = ()
     message: str = ""
+    ending: str = dataclasses.field(default="", kw_only=True)
+    """The ``message`` about the end of the rollback, without its code. Empty before the end."""
+    statement: str = dataclasses.field(default="", kw_only=True)
+    """The ``message`` without its code and its command. Empty if it has no command."""
+    grounds: Grounds = dataclasses.field(default=Grounds(), kw_only=True)
     severity: Severity | None = None
     """Severity of the matching policy rule. None if a person created the object without one."""
     evidence: EvidenceRecord | None = None
@@ -187,9 +206,14 @@ class Rollback:
         return self.dry_run or self.is_drill
 
     @property
-    def tells_of_older_trouble(self) -> bool:
-        """Whether the record is a page about a fix that has not helped."""
-        return OLDER_TROUBLE in self.reason
+    def plain_reason(self) -> str:
+        """Why the rollback was requested, without a code and statistics. A person's words are whole."""
+        return self.grounds.text or self.reason
+
+    @property
+    def plain_message(self) -> str:
+        """The present state as text, without a code."""
+        return self.ending or self.message
 
     @property
     def is_in_force(self) -> bool:
@@ -287,6 +311,7 @@ class NewRollback:
     is_drill: bool = False
     canary_kind: ObjectKind = FLAGGER_CANARY
     failure: ControllerFailure | None = None
+    grounds: Grounds = dataclasses.field(default=Grounds(), kw_only=True)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -306,6 +331,8 @@ class StatusPatch:
     proof: tuple[str, ...] | None = None
     conditions: tuple[Condition, ...] | None = None
     message: str | None = None
+    ending: str | None = dataclasses.field(default=None, kw_only=True)
+    statement: str | None = dataclasses.field(default=None, kw_only=True)
     evidence: EvidenceRecord | None = None
     cleanup: Cleanup | None = None
     notices: tuple[DeliveryState, ...] | None = None

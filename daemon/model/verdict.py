@@ -78,6 +78,8 @@ class CanaryVerdict:
     """Whether a suspicion closes the gates, or is only reported. Records before schema version 10 do not have it."""
     rule: str = dataclasses.field(default="", compare=False)
     """The name of the rule that has found the evidence. Empty if nothing is found, and before schema version 13."""
+    false_alarm: float = 0.0
+    """The highest probability that a healthy revision fails with such evidence. 0 if it is unknown."""
 
     @property
     def awaits_probes(self) -> bool:
@@ -111,6 +113,14 @@ class CanaryVerdict:
         return (_LASTING if self.is_lasting else "") + self.evidence
 
 
+def add_false_alarm(evidence: str, probability: float) -> str:
+    """The evidence with the probability of a false alarm, if that is known."""
+    if not probability:
+        return evidence
+    frequency = f"once in {1 / probability:,.0f} revisions at most"
+    return f"{evidence}; if requests fail independently, a false alarm this strong happens {frequency}"
+
+
 def can_hold(canary: Canary) -> bool:
     """Whether Pullback can hold the weight. False if the controller neither asks Pullback before it raises the weight,
     nor can be paused."""
@@ -133,5 +143,6 @@ def write_verdict(verdict: CanaryVerdict, canary: Canary, *, holds: bool) -> Che
         effect = HOLD_PREFIX if can_hold(canary) else _NO_GATE
         detail = effect + verdict.describe() if holds else _REPORTED + verdict.evidence
         verdict = dataclasses.replace(verdict, closes_gates=holds)
-    state = CheckState.FAILED if verdict.state is VerdictState.FAILING else CheckState.UNDECIDED
-    return VerdictResult(state, detail, verdict=verdict)
+    if verdict.state is VerdictState.FAILING:
+        return VerdictResult(CheckState.FAILED, add_false_alarm(detail, verdict.false_alarm), verdict=verdict)
+    return VerdictResult(CheckState.UNDECIDED, detail, verdict=verdict)

@@ -335,5 +335,5 @@ def _requests_revert(page: Rollback, canary: Canary, revisions: Sequence[CanaryR
     if not page.is_in_force or page.revision != canary.revision or since is None:
         return False
     is_open = page.started_at >= since and bake_failures.find_end(page, revisions) is None
-    is_automatic = page.trigger in {Trigger.ALERT, Trigger.DETECTION} and not page.tells_of_older_trouble
+    is_automatic = page.trigger in {Trigger.ALERT, Trigger.DETECTION} and not page.grounds.is_older_trouble
     return is_open and is_automatic and bake_failures.is_page_after_promotion(page)

@@ -7,7 +7,7 @@ from daemon.cluster.leader.election import Leadership
 from daemon.cluster.policy.reverted_version import is_canary_again
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef, Revert
 from daemon.model.field_owner import FieldOwner
-from daemon.model.rollback import UNDONE_REVERT, NewRollback, Trigger
+from daemon.model.rollback import UNDONE_REVERT, Grounds, NewRollback, Trigger
 from daemon.rollback.context import Task, TaskContext
 from daemon.rollback.policy import returned_revision
 from daemon.rollback.policy.rollback_records import next_record_name
@@ -40,13 +40,15 @@ class UndoneRevertTask(Task):
         owner = await self._find_owner(canary)
         now = self._clock.now()
         actor = "a deployment" if owner is None else str(owner.owner)
+        undo = f"{actor} has undone the revert by {revert.by}"
         record = NewRollback(
             namespace=ref.namespace,
             name=next_record_name(canary, self._store.records(ref), dry_run=self._dry_run),
             canary=ref,
             revision=canary.revision,
             trigger=Trigger.RETURN,
-            reason=f"{actor} has undone the revert by {revert.by}; revert the release in Git or in the Helm values",
+            reason=f"{undo}; revert the release in Git or in the Helm values",
+            grounds=Grounds(undo=undo),
             requested_by=requested_by,
             alert=None,
             dry_run=self._dry_run,

@@ -11,7 +11,7 @@ from daemon.model.alert import Alert, AlertAction, AlertSource, LabelNames, Poli
 from daemon.model.annotations import MAX_ALERT_PAUSES
 from daemon.model.canary import NO_REVISION, Canary, CanaryRef
 from daemon.model.decision import CanarySnapshot, Decision, Reason, RollbackRequest, Verdict
-from daemon.model.rollback import AlertRecord, Trigger
+from daemon.model.rollback import AlertRecord, Grounds, Trigger
 from daemon.model.snapshot_parts import AlertEvidence
 from daemon.model.steps import AddAlertPause, CreateRollback, RemoveAlertPause, Step, StepResult
 from daemon.rollback.policy import evaluation, preconditions, resolved_alerts
@@ -174,13 +174,14 @@ class AlertEvaluator:
         assert canary is not None  # noqa: S101 - evaluate_alert() ignores alerts without a canary
         alert = pending.alert
         dry_run = self._dry_run or alert.is_dry_run or (alert.is_drill and not canary.is_drill)
+        parts = (alert.name or decision.reason.value, preconditions.describe_unwritable_routes(snapshot))
+        text = "; ".join(filter(None, parts))
         request = RollbackRequest(
             canary=canary.ref,
             revision=canary.revision,
             trigger=Trigger.ALERT,
-            reason="; ".join(
-                filter(None, (_describe_reason(decision, alert), preconditions.describe_unwritable_routes(snapshot)))
-            ),
+            reason=f"{decision.reason}: {text}" if alert.name else text,
+            grounds=Grounds(decision.reason.value, text),
             requested_by=REQUESTED_BY,
             alert=_alert_record(alert, pending.matched_by),
             dry_run=dry_run,
@@ -195,10 +196,6 @@ class AlertEvaluator:
         request = add_route_changes(request, snapshot)
         state.begin(ActiveRollback(request, State.ZEROING))
         return request
-
-
-def _describe_reason(decision: Decision, alert: Alert) -> str:
-    return f"{decision.reason}: {alert.name}" if alert.name else str(decision.reason)
 
 
 def _alert_record(alert: Alert, matched_by: str) -> AlertRecord:

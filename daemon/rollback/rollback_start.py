@@ -35,6 +35,7 @@ def _as_request(record: NewRollback) -> RollbackRequest:
         revision=record.revision,
         trigger=record.trigger,
         reason=record.reason,
+        grounds=record.grounds,
         requested_by=record.requested_by,
         alert=record.alert,
         dry_run=record.dry_run,

@@ -74,6 +74,7 @@ def _request_of(record: Rollback, canary: Canary | None) -> RollbackRequest:
         revision=revision,
         trigger=record.trigger,
         reason=record.reason,
+        grounds=record.grounds,
         requested_by=record.requested_by,
         alert=record.alert,
         dry_run=record.dry_run,

@@ -23,7 +23,7 @@ from daemon.cluster.policy.bake_failures import has_reason
 from daemon.kubernetes.client import KubernetesClient
 from daemon.kubernetes.records import rollback_client
 from daemon.model.canary import Canary, CanaryPhase, CanaryRef
-from daemon.model.decision import Reason, without_reason
+from daemon.model.decision import Reason
 from daemon.model.overrule import JudgedVersion
 from daemon.model.rollback import NewRollback, Rollback, RollbackPhase, Trigger
 from daemon.oncall.actions import clients, confirmations, user_actions
@@ -346,7 +346,7 @@ def _format_release(rollback: Rollback, document: dict[str, Any], *, has_waited:
     is_described = bool(rollback.message) and has_reason(rollback, Reason.RELEASED)
     lines = [
         f"Rollback {rollback.namespace}/{rollback.name}: {rollback.phase}",
-        f"  {without_reason(rollback.message) if is_described else f'released by {rollback.released_by}'}",
+        f"  {rollback.plain_message if is_described else f'released by {rollback.released_by}'}",
     ]
 
     if document["overruled"]:

@@ -27,7 +27,6 @@ from daemon.model.comparison import WRITE_SECONDS, read_comparison
 from daemon.model.gate import WebhookType
 from daemon.model.resources import CONFIG_MAPS
 from daemon.model.revision import CanaryRevision, RevisionPhase
-from daemon.oncall.accounts.releases import explain_gate
 from daemon.oncall.accounts.sight import explain_unjudged
 from daemon.oncall.accounts.words import sentence
 from daemon.oncall.status.health_cache import HealthReader
@@ -173,9 +172,7 @@ class _Release:
             # A daemon that has stopped holds nothing. So the gate must be open before and after a sign of its life.
             if answer.is_open and await sees_renewal(self._settings, self._client):
                 return await self._examine(await self._read_again(), has_seen_daemon=True)
-            reason = explain_gate(
-                protection.NO_REPLICA if answer.is_open else answer.detail, is_paused=canary.is_paused
-            )
+            reason = sentence(protection.NO_REPLICA if answer.is_open else answer.detail)
             why = why if reason in why else f"{reason} {why}"
 
         self._print_progress(reading, why)

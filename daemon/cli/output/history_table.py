@@ -5,9 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from daemon.cli.output import terminal
-from daemon.model.decision import without_reason
 from daemon.model.rollback import Trigger
-from daemon.oncall.accounts.words import without_statistics
 from daemon.util.parsing import text
 from daemon.util.parsing.lenient import at
 
@@ -43,7 +41,7 @@ def format_short(rollbacks: Sequence[dict[str, Any]], width: int) -> str:
     columns = {"RECEIVED (UTC)": "received", "CANARY": "canary", "PHASE": "phase"}
     if width >= _MIN_WIDTH_FOR_VERSIONS:
         columns |= {"VERSION": "version", "TO-ZERO": "secondsToZero"}
-    rows = [_to_row(one) | {"reason": _shorten_reason(one)} for one in rollbacks]
+    rows = [_to_row(one) | {"reason": one["plainReason"]} for one in rollbacks]
     lines = terminal.format_table(rows, columns | {"REASON": "reason"}, empty=_EMPTY).splitlines()
     is_narrow = lines[0].index("REASON") + _MIN_REASON_WIDTH > width
     if max(map(terminal.measure, lines)) > width and (is_narrow or any(map(_needs_whole_reason, rows))):
@@ -52,13 +50,6 @@ def format_short(rollbacks: Sequence[dict[str, Any]], width: int) -> str:
         for line, row in zip(body, rows, strict=True):
             lines += [line, *_format_reason(row, width)]
     return "\n".join(terminal.fit_to_width(line, width) for line in lines)
-
-
-def _shorten_reason(rollback: dict[str, Any]) -> str:
-    """The reason of a rollback without its code and statistics. A person's words stay whole: they have neither, even if
-    they look like them."""
-    reason: str = rollback["reason"]
-    return reason if rollback.get("trigger") == Trigger.MANUAL else without_statistics(without_reason(reason))
 
 
 def _needs_whole_reason(row: dict[str, Any]) -> bool:

@@ -6,7 +6,6 @@ from daemon.cli.output import history_table, status_report, terminal
 from daemon.cluster.correlation import versions
 from daemon.model.canary import CanaryRef
 from daemon.model.weights import FULL_PERCENT
-from daemon.oncall.accounts.words import without_statistics
 from daemon.oncall.status.policy.canary_health import HealthState
 from daemon.rollback.policy import messages
 from daemon.util.parsing import text
@@ -146,7 +145,7 @@ def _describe_release(canary: MutableJson, rollbacks: Sequence[MutableJson]) -> 
     if rollbacks and rollbacks[0]["revision"] == canary["revision"]:
         yield _describe_record(rollbacks[0])
     if status_report.is_verdict_shown(canary) and health["state"] not in {HealthState.IDLE, HealthState.ROLLED_BACK}:
-        evidence = without_statistics(verdict["evidence"])
+        evidence = verdict["evidence"]
         detail = "" if evidence in health["why"] else f": {evidence}"
         yield "verdict", f"{verdict['state']} at {messages.describe_time(verdict['at'])}{detail}"
     if canary["approval"] and canary["approval"]["revision"] == canary["revision"] and not _is_idle(canary):

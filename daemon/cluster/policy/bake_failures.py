@@ -26,7 +26,7 @@ def is_page_after_promotion(record: Rollback) -> bool:
     """Whether the record is a page about a promoted version. A rollback that has met the promotion pages with the same
     words, so it is the one page about its version."""
     has_met_promotion = record.phase in _UNSUCCESSFUL and has_reason(record, Reason.PROMOTION_IN_PROGRESS)
-    return (has_met_promotion or record.reason.startswith(Reason.ALERT_AFTER_PROMOTION)) and not record.dry_run
+    return (has_met_promotion or record.grounds.code == Reason.ALERT_AFTER_PROMOTION) and not record.dry_run
 
 
 def find_end(page: Rollback, records: Iterable[CanaryRevision]) -> datetime.datetime | None:

@@ -101,7 +101,7 @@ def _judge_strikes(
     before: CanaryVerdict, signs: list[Sign], sources: Sources, limits: DetectionLimits, moment: Moment
 ) -> CanaryVerdict | None:
     """Returns the verdict if a strike begins or lasts, or if harm after a strike ends the release. Otherwise None."""
-    verdict = dataclasses.replace(before, is_lasting=False, awaits_evidence=False, is_struck=False)
+    verdict = dataclasses.replace(before, is_lasting=False, awaits_evidence=False, is_struck=False, false_alarm=0.0)
     clear = [sign for sign in signs if sign.level >= Level.CLEAR]
     strikes = _find_valid_strikes(before, moment)
 
@@ -111,7 +111,12 @@ def _judge_strikes(
     elif final := _find_final_harm(strikes=strikes, clear=clear, sources=sources, limits=limits, moment=moment):
         evidence = f"{final.text}; its first strike was at {strikes[0].at:%H:%M:%SZ}"
         return dataclasses.replace(
-            verdict, state=VerdictState.FAILING, evidence=evidence, is_latency=final.is_latency, rule=final.rule
+            verdict,
+            state=VerdictState.FAILING,
+            evidence=evidence,
+            is_latency=final.is_latency,
+            rule=final.rule,
+            false_alarm=final.false_alarm,
         )
     elif len(strikes) == 1:
         new_harm = _find_relapse(clear, sources, limits, _age(strikes[0], moment))

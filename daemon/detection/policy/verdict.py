@@ -66,7 +66,14 @@ def combine(
         state = VerdictState.FAILING if is_lasting else VerdictState.SUSPECT
         is_empty = by_pods is not None and by_pods.has_no_ready_pod
         sign = signs[0]
-        return CanaryVerdict(state, sign.text, has_no_ready_pod=is_empty, is_latency=sign.is_latency, rule=sign.rule)
+        return CanaryVerdict(
+            state,
+            sign.text,
+            has_no_ready_pod=is_empty,
+            is_latency=sign.is_latency,
+            rule=sign.rule,
+            false_alarm=sign.false_alarm,
+        )
 
     requests = sources.requests
     if not sources.has_traffic:

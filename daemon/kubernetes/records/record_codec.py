@@ -55,11 +55,25 @@ unreadable."""
 _KEYS: Mapping[type, str] = {DeliveryState: "channel", ImageDigest: "image"}
 """The field that identifies a list entry of each class. An entry without it is left out."""
 _SPARSE = frozenset(
-    {"stable_pods", "is_suppressed", "matched_by", "subject", "is_firing", "is_ignored", "drift", "routes"}
+    {
+        "stable_pods",
+        "is_suppressed",
+        "matched_by",
+        "subject",
+        "is_firing",
+        "is_ignored",
+        "drift",
+        "routes",
+        "statement",
+        "is_older_trouble",
+        "undo",
+    }
 )
 """The fields whose default is not written, because older definitions lack them."""
 _FIELD_WRITERS: Mapping[str, Callable[[Any], Any]] = {
-    **dict.fromkeys(("detail", "error", "message"), lambda text: text[: status_fields.MAX_TEXT_LENGTH]),
+    **dict.fromkeys(
+        ("detail", "error", "message", "statement", "text", "undo"), lambda text: text[: status_fields.MAX_TEXT_LENGTH]
+    ),
     "has_failed_checks": lambda has_failed: has_failed or None,
 }
 _MAX_ENTRIES = 2_000

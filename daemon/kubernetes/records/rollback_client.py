@@ -20,6 +20,7 @@ from daemon.model.resources import ROLLBACKS
 from daemon.model.rollback import (
     AlertRecord,
     Condition,
+    Grounds,
     NewRollback,
     Rollback,
     RollbackPhase,
@@ -113,6 +114,8 @@ def as_document(record: NewRollback) -> dict[str, Any]:
         "requestedBy": record.requested_by,
         "dryRun": record.dry_run,
     }
+    if record.grounds != Grounds():
+        spec["grounds"] = record_codec.write(record.grounds)
     if record.is_drill:
         spec["drill"] = True
     if record.severity is not None:
@@ -220,6 +223,7 @@ def read_rollback(document: Mapping[str, Any]) -> Rollback:
         revision=read_text(spec, "revision") or read_text(status, "revision"),
         trigger=read_enum(Trigger, spec.get("trigger"), Trigger.MANUAL),
         reason=read_text(spec, "reason"),
+        grounds=record_codec.read(Grounds, spec.get("grounds")) or Grounds(),
         requested_by=read_text(spec, "requestedBy"),
         alert=_read_alert(spec.get("alert")),
         failure=_read_failure(read_mapping(spec, "failure")),

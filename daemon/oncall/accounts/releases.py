@@ -7,7 +7,7 @@ from daemon.model.account import Account, Advice
 from daemon.model.annotations import INTENDED_CHANGE
 from daemon.model.canary import Canary, CanaryRef
 from daemon.model.cause import Cause
-from daemon.model.decision import Reason
+from daemon.model.decision import Decision, Reason
 from daemon.model.limit import TrafficLimit
 from daemon.model.revision import CanaryRevision, GateRecord
 from daemon.model.verdict import CanaryVerdict, VerdictState, can_hold
@@ -45,7 +45,7 @@ def describe_end(title: str) -> Account:
 
 
 def explain_hold(canary: Canary, cause: Cause, evidence: str) -> str:
-    why = f"{cause.traits.headline}: {words.without_statistics(evidence)}."
+    why = f"{cause.traits.headline}: {evidence}."
     steps = canary.progress.steps if canary.progress is not None else ()
     if cause is Cause.STRIKE and any(step.duration for step in steps):
         return f"{why} The Rollout repeats its timed pauses, so the release takes longer."
@@ -180,21 +180,13 @@ def describe_skipped_stage(ref: CanaryRef, note: str) -> Account:
 # -- gates
 
 
-def explain_gate(detail: str, *, is_paused: bool = False) -> str:
-    """Turns the detail of a gate into a sentence, without the command that it can end with.
-
-    The detail of a pause ends with the words of a person, so it stays whole.
-    """
-    return words.sentence(detail if is_paused else words.without_command(detail))
-
-
-def explain_missing_approval(reason: str, detail: str) -> str:
+def explain_missing_approval(answer: Decision | GateRecord) -> str:
     """Says why a release counts as not approved.
 
     An approval stays on the canary after its release. To the next release, it is the same as none.
     """
-    is_left_over = reason in {Reason.APPROVAL_OF_ANOTHER_REVISION, Reason.APPROVAL_USED}
-    return "This release is not approved yet." if is_left_over else explain_gate(detail)
+    is_left_over = answer.reason in {Reason.APPROVAL_OF_ANOTHER_REVISION, Reason.APPROVAL_USED}
+    return "This release is not approved yet." if is_left_over else words.sentence(answer.plain_detail)
 
 
 def approve(ref: CanaryRef) -> Advice:
@@ -202,19 +194,19 @@ def approve(ref: CanaryRef) -> Advice:
 
 
 def describe_approval_request(record: CanaryRevision, gate: GateRecord) -> Account:
-    why = f"The promotion of {words.name_version(record)} waits. {explain_missing_approval(gate.reason, gate.detail)}"
+    why = f"The promotion of {words.name_version(record)} waits. {explain_missing_approval(gate)}"
     return Account(f"{record.canary} waits for an approval", describe_share(record), why, (approve(record.canary),))
 
 
 def describe_ended_request(record: CanaryRevision, gate: GateRecord) -> Account:
     if gate.opened:
-        return Account(f"{record.canary} was approved", "", explain_gate(gate.detail))
+        return Account(f"{record.canary} was approved", "", words.sentence(gate.plain_detail))
     why = f"The release of {words.name_version(record)} has ended without an approval."
     return Account(f"{record.canary} needs no approval any more", "", why)
 
 
 def describe_closed_gate(record: CanaryRevision, gate: GateRecord, seconds: float) -> Account:
-    why = explain_gate(gate.detail, is_paused=gate.reason == Reason.PAUSED)
+    why = words.sentence(gate.plain_detail)
     return Account(
         f"{record.canary} has waited at {gate.hook} for {describe_duration(seconds)}",
         describe_share(record),

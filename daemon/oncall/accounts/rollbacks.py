@@ -11,7 +11,7 @@ from daemon.cluster.policy.revisions import follows_broken_version, is_recorded_
 from daemon.model.account import Account, Advice
 from daemon.model.canary import PRIMARY_CHANGING, Canary, CanaryPhase, Workload
 from daemon.model.configuration import add_suffix
-from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, Reason, RollbackRequest, without_reason
+from daemon.model.decision import UNKNOWN_PREFIX, UNWATCHED_ROUTES, Reason, RollbackRequest
 from daemon.model.notice import RollbackState
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import UNDONE_REVERT, AlertRecord, Rollback, RollbackPhase, Trigger
@@ -133,7 +133,7 @@ def describe_cause(rollback: Rollback | RollbackRequest) -> str:
         return words.sentence(truncate_line(quote_request(rollback), _MAX_QUOTE_LENGTH))
     if rollback.trigger is Trigger.CONTROLLER:
         return words.sentence(rollback.reason)  # it quotes texts whose semicolons must stay
-    return words.split_evidence(without_reason(rollback.reason))
+    return words.split_evidence(rollback.plain_reason)
 
 
 def quote_request(rollback: Rollback | RollbackRequest) -> str:
@@ -185,7 +185,7 @@ def _describe_past(record: Rollback, version: str) -> Account:
     if has_reason(record, Reason.NEW_REVISION_BEGAN, Reason.FAILURE_ACCEPTED):
         state = "That release has ended."
     else:
-        state = words.sentence(without_reason(record.message))
+        state = words.sentence(record.plain_message)
     return Account(f"{record.canary}: {title}", state, describe_cause(record))
 
 
@@ -288,7 +288,7 @@ def _describe_escalation(record: Rollback, canary: Canary, facts: CanaryFacts) -
     else:
         step = _look_for_requests(record, canary, facts.workload)
 
-    obstacle = words.sentence(words.without_command(without_reason(record.message)))
+    obstacle = words.sentence(record.statement or record.plain_message)
     why = f"{obstacle} {describe_cause(record)}".strip()
     return Account(f"{record.canary}: {title}", users, why, (step,), affects_users=bool(weight))
 
@@ -336,11 +336,11 @@ def _describe_promoted(record: Rollback, canary: Canary, facts: CanaryFacts) -> 
         step = advice.revert(canary, facts.revisions)
         return Account(title, f"Users are affected: {traffic}.", why, (step,), affects_users=True)
 
-    is_older = follows_broken_version(canary, facts.revisions) or record.tells_of_older_trouble
+    is_older = follows_broken_version(canary, facts.revisions) or record.grounds.is_older_trouble
     if (is_older or is_recorded_undo(canary, facts.revisions)) and count_earlier_pods(canary, facts.stable):
         return _describe_unfinished_update(record, canary, facts.stable)
     # Only the detection knows whether the service has been well in between.
-    is_unended = record.tells_of_older_trouble if record.trigger is Trigger.DETECTION else is_older
+    is_unended = record.grounds.is_older_trouble if record.trigger is Trigger.DETECTION else is_older
     if is_older:
         outlook = "A revert may not help."
         condition = "If this version has made it worse"
@@ -395,11 +395,10 @@ def explain_open_page(page: Rollback, canary: Canary) -> str:
 
 
 def describe_undone_revert(record: Rollback, workload: str, version: str) -> Account:
-    cause, _, _ = record.reason.partition("; ")  # the rest is the same advice
     return Account(
         f"{record.canary}: its revert was undone, and users are affected",
         f"Users get {version} again.",
-        words.sentence(cause),
+        words.sentence(record.grounds.undo),
         (Advice(f"Commit the last good version of {workload} to Git or to the Helm values."),),
         affects_users=True,
     )

@@ -27,7 +27,7 @@ def describe_loss(verdict: CanaryVerdict, canary: Canary, others: Sequence[Canar
     ref = canary.ref
     why = f"Pullback cannot judge the canary: {sight.evidence}."
     if verdict.evidence != sight.evidence:
-        why += f" Its last finding: {words.without_statistics(verdict.evidence)}."
+        why += f" Its last finding: {verdict.evidence}."
     if others:
         why += f" It cannot read {join_names(others)} either."
     share = f"The canary has {verdict.memory.weight:g}% of the requests."

@@ -32,7 +32,7 @@ def describe(
         steps = (rollbacks.set_to_zero(canary, snapshot.traffic.unread_paths), _REPAIR)
 
     needs_person = must_stay or decision.verdict is Verdict.ESCALATE
-    obstacle = f"{words.sentence(words.without_command(decision.detail))} " if needs_person else ""
+    obstacle = f"{words.sentence(decision.plain_detail)} " if needs_person else ""
     return Account(
         f"{canary.ref} {state}, and its rollback cannot be recorded",
         users,

@@ -1,13 +1,9 @@
 """Turns stored texts into sentences."""
 
-import re
-
 from daemon.model.revision import CanaryRevision
 from daemon.model.rollback import Rollback
 from daemon.util.parsing.text import truncate_line
 
-_STATISTICS = re.compile(r"; (if requests fail independently, )?a false alarm.*")
-"""Matches the probability that follows the reason of a detected problem. People on call do not need it."""
 _MAX_VERSION_LENGTH = 24
 """The length at which a version is cut. The hash of a commit as an image tag would fill a third of a title."""
 
@@ -23,18 +19,9 @@ def end_sentence(words: str) -> str:
     return words if not words or words.endswith((".", "!", "?", "…")) else f"{words}."
 
 
-def without_statistics(evidence: str) -> str:
-    return _STATISTICS.sub("", evidence)
-
-
 def split_evidence(evidence: str) -> str:
     """Makes one sentence of each of the statements that the detection has joined with semicolons."""
-    return " ".join(map(sentence, without_statistics(evidence).split("; ")))
-
-
-def without_command(detail: str) -> str:
-    """Removes the command that the detail of a decision can end with. In an account, the advice has that command."""
-    return detail.partition(": pullback ")[0].partition("; to repair it: ")[0].removesuffix("; revert the workload")
+    return " ".join(map(sentence, evidence.split("; ")))
 
 
 def shorten_version(version: str) -> str:

@@ -442,6 +442,7 @@ def rollback_document(record: Rollback) -> dict[str, Any]:
         "phase": record.phase.value,
         "trigger": record.trigger.value,
         "reason": record.reason,
+        "plainReason": record.plain_reason,
         "requestedBy": record.requested_by,
         "dryRun": record.dry_run,
         "isPage": is_page_after_promotion(record) and timeline.zeroed_at is None,
@@ -481,6 +482,7 @@ def rollback_document(record: Rollback) -> dict[str, Any]:
         ],
         "notices": [_notice_document(notice) for notice in record.notices],
         "message": record.message,
+        "plainMessage": record.plain_message,
     }
 
 

@@ -21,6 +21,7 @@ from daemon.model.decision import (
     Reason,
     Verdict,
     closed_as_unknown,
+    closed_by,
     closed_gate,
     open_gate,
 )
@@ -317,7 +318,7 @@ class GateService:
         refusal = self.context.check_stable_ready(canary)
         if refusal is not None:
             # Flagger would send all requests to the primary. It treats one with 0 replicas as ready.
-            return closed_gate(refusal.verdict, refusal.reason, refusal.detail)
+            return closed_by(refusal)
 
         state = self._states.get_or_create(canary.ref)
         request = state.request

@@ -21,7 +21,7 @@ from daemon.cluster.store import Store
 from daemon.model import protocols
 from daemon.model.alert import Alert, AlertSource
 from daemon.model.canary import Canary, CanaryRef
-from daemon.model.decision import Decision, Reason, Verdict, without_reason
+from daemon.model.decision import Decision, Reason, Verdict
 from daemon.model.gate import CheckResult, CheckState, CheckStatus, CheckTarget, FlaggerWebhook, WebhookType
 from daemon.model.gitops import WeightDrift
 from daemon.model.measurements import RequestFinding
@@ -456,7 +456,12 @@ class TimelineObserver(Observer):
 
         entry = TimelineEntry(now, EntryKind.HOOK, f"{hook.type} {code} {decision.reason}", text)
         gate = GateRecord(
-            hook=hook.type.value, opened=opened, reason=decision.reason.value, detail=decision.detail, at=now
+            hook=hook.type.value,
+            opened=opened,
+            reason=decision.reason.value,
+            detail=decision.detail,
+            at=now,
+            statement=decision.statement,
         )
         gates = (gate,) if hook.type not in {WebhookType.ROLLBACK, WebhookType.POST_ROLLOUT} else ()
         entries = PendingEntries(entries=(entry,), gates=gates)
@@ -496,7 +501,7 @@ class TimelineObserver(Observer):
             self._add_entry(after.canary, entry)
         is_page = after.phase in {RollbackPhase.PENDING, RollbackPhase.FAILED} and is_page_after_promotion(after)
         event = "a page after the promotion" if is_page else _PHASES[after.phase]
-        text = event + (f": {without_reason(after.message)}" if after.message else "")
+        text = event + (f": {after.plain_message}" if after.message else "")
         entry = TimelineEntry(self._clock.now(), EntryKind.ROLLBACK, f"{after.name} {after.phase}", text)
         self._add_entry(after.canary, entry)
 

@@ -16,7 +16,7 @@ from daemon.model.decision import Reason
 from daemon.model.field_owner import MANAGERS, FieldOwner
 from daemon.model.gate import ACCEPTANCE_GATES, WebhookType
 from daemon.model.revision import EntryKind, TimelineEntry
-from daemon.model.rollback import NewRollback, Rollback, Trigger
+from daemon.model.rollback import Grounds, NewRollback, Rollback, Trigger
 from daemon.model.route import Route
 from daemon.model.weights import exceeds, is_same_weight
 from daemon.release.gates.gate_context import check_names
@@ -323,6 +323,7 @@ class StageDriver(Task):
             revision=canary.revision,
             trigger=Trigger.CRITERIA,
             reason=f"{Reason.CHECK_FAILED}: {detail}",
+            grounds=Grounds(Reason.CHECK_FAILED.value, detail),
             requested_by=STAGE_DRIVER if canary.stage_driven else CRITERIA,
             alert=None,
             dry_run=self._dry_run,

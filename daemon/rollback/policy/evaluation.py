@@ -165,7 +165,7 @@ def _evaluate_drill(snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, la
     has_real_rollback = snapshot.request is not None and not snapshot.request.is_drill
     would_join_real_rollback = has_real_rollback and decision.reason is Reason.ALREADY_ROLLING_BACK
     if decision.verdict is Verdict.ESCALATE or would_join_real_rollback:
-        return Decision(Verdict.IGNORE, decision.reason, decision.detail)
+        return Decision(Verdict.IGNORE, decision.reason, decision.detail, statement=decision.statement)
     return decision
 
 

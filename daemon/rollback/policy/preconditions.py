@@ -7,6 +7,7 @@
 """
 
 import datetime
+import functools
 
 from daemon.cluster.correlation import versions
 from daemon.cluster.policy import revisions
@@ -169,11 +170,11 @@ def escalate_after_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision
     if application_alerts.is_noted(canary, alert) and alert.began_at < promoted_at:
         detail = f"firing since {alert.starts_at.isoformat()}, before the requests of revision {canary.revision}"
         return Decision(Verdict.IGNORE, Reason.ALERT_OLDER_THAN_REVISION, detail)
-    return Decision(
+    return _advise_revert(
+        snapshot,
         Verdict.ESCALATE,
         Reason.ALERT_AFTER_PROMOTION,
-        f"{alert.name} fires for a revision promoted at {promoted_at:%H:%M:%SZ}, whose traffic cannot be removed; "
-        f"{_advise_revert(snapshot)}",
+        f"{alert.name} fires for a revision promoted at {promoted_at:%H:%M:%SZ}, whose traffic cannot be removed",
     )
 
 
@@ -297,25 +298,26 @@ def check_no_promotion(snapshot: CanarySnapshot) -> Decision | None:
     if canary is None:
         return None
     if canary.phase in PRIMARY_CHANGING:
-        return Decision(
+        return _advise_revert(
+            snapshot,
             Verdict.ESCALATE,
             Reason.PROMOTION_IN_PROGRESS,
-            f"phase {canary.phase}: the stable version already has the new template, so no traffic is moved; "
-            f"{_advise_revert(snapshot)}",
+            f"phase {canary.phase}: the stable version already has the new template, so no traffic is moved",
         )
     if canary.promotion_failed:
-        return Decision(
+        return _advise_revert(
+            snapshot,
             Verdict.ESCALATE,
             Reason.PROMOTION_FAILED,
             "phase Failed with the canary at 100%: the promotion failed and the stable version has the new template, "
-            f"so no traffic is moved; {_advise_revert(snapshot)}",
+            "so no traffic is moved",
         )
     if snapshot.promotion.is_finishing and not snapshot.routes_at_zero and not snapshot.has_recorded_zero:
-        return Decision(
+        return _advise_revert(
+            snapshot,
             Verdict.ESCALATE,
             Reason.PROMOTION_IN_PROGRESS,
-            f"the stable Deployment {canary.stable_workload} takes over this version, so no traffic is moved; "
-            f"{_advise_revert(snapshot)}",
+            f"the stable Deployment {canary.stable_workload} takes over this version, so no traffic is moved",
         )
     return None
 
@@ -328,30 +330,35 @@ def check_stable_ready(snapshot: CanarySnapshot) -> Decision | None:
         return None
     if canary.revision == canary.promoted_revision and canary.phase in _PROMOTED_PHASES:
         return None  # no other version has traffic that could be moved
-    return Decision(Verdict.ESCALATE, Reason.STABLE_NOT_READY, _describe_unready_stable(canary, stable))
+    return _escalate_for_stable(canary, stable)
 
 
-def _describe_unready_stable(canary: Canary, stable: Workload) -> str:
-    """Says why the stable version cannot serve, and how to repair it."""
+def _escalate_for_stable(canary: Canary, stable: Workload) -> Decision:
+    """The escalation that says why the stable version cannot serve, and how to repair it."""
+    escalate = functools.partial(Decision, Verdict.ESCALATE, Reason.STABLE_NOT_READY)
     if stable.is_outside_subset and canary.subset_label_names:
-        return f"the stable subset selects no ready pod of {stable.name}, so no traffic is moved; correct its labels"
+        return escalate(
+            f"the stable subset selects no ready pod of {stable.name}, so no traffic is moved; correct its labels"
+        )
     if stable.is_outside_subset:
-        return (
+        return escalate(
             f"the routes reach no ready pod of {stable.name} through Service {canary.stable_service}, so no "
             "traffic is moved; correct its selector or its port"
         )
 
     kind = "Deployment" if canary.own_stable_workload is None else "ReplicaSet"
-    return (
+    decision = escalate(
         f"{stable.ready_replicas} of {stable.replicas} pods of the stable {kind} {stable.name} are ready, so no "
-        f"traffic is moved there; to repair it: {controller_of(canary).commands(canary).inspect_stable}"
+        "traffic is moved there"
     )
+    return decision.add_command(controller_of(canary).commands(canary).inspect_stable, after="; to repair it: ")
 
 
-def _advise_revert(snapshot: CanarySnapshot) -> str:
-    """Tells a person to revert the workload, with the command if there is one."""
-    command = snapshot.promotion.revert_command
-    return f"revert the workload: {command}" if command else "revert the workload or its configuration in its source"
+def _advise_revert(snapshot: CanarySnapshot, verdict: Verdict, reason: Reason, detail: str) -> Decision:
+    """A decision that tells a person to revert the workload, with the command if there is one."""
+    if command := snapshot.promotion.revert_command:
+        return Decision(verdict, reason, detail).add_command(command, after="; revert the workload: ")
+    return Decision(verdict, reason, f"{detail}; revert the workload or its configuration in its source")
 
 
 def can_restore_routes(snapshot: CanarySnapshot) -> bool:
@@ -375,10 +382,11 @@ def check_not_promoted(snapshot: CanarySnapshot) -> Decision | None:
     is_promoted = canary.phase in _PROMOTED_PHASES or snapshot.promotion.bake_ends_at is not None
     if not is_promoted:
         return None
-    return Decision(
+    return _advise_revert(
+        snapshot,
         Verdict.IGNORE,
         Reason.REVISION_PROMOTED,
-        f"phase {canary.phase}: revision {canary.revision} is the stable version now; {_advise_revert(snapshot)}",
+        f"phase {canary.phase}: revision {canary.revision} is the stable version now",
     )
 
 

@@ -53,11 +53,18 @@ class _Progress:
         self.timeline = Timeline()
         self.conditions = {condition.type: condition for condition in record.conditions}
         self.message: str | None = None
+        self.ending: str | None = None
+        self.statement: str | None = None
 
-    def add_condition(self, condition: ConditionType, reason: str, message: str) -> None:
+    def say(self, message: str, statement: str = "") -> None:
+        """Sets the message of the status. ``statement`` is the message without its command, if it has one."""
+        self.message = message
+        self.statement = statement
+
+    def add_condition(self, condition: ConditionType, reason: str, message: str, *, statement: str = "") -> None:
         """Adds the condition unless the record has it. Its message becomes that of the status in any case."""
         self.conditions.setdefault(condition, Condition(condition, reason, message, self._now))
-        self.message = message
+        self.say(message, statement)
 
     def reach(self, phase: RollbackPhase) -> None:
         """Changes the phase, but never back to an earlier one, except from ``Escalated``."""
@@ -87,7 +94,7 @@ def build_status_patch(
     is_calm_again = decision.reason is Reason.ROLLBACK_ACTIVE and calm_delay(snapshot) == 0
     if is_calm_again:
         progress.phase = RollbackPhase.PROVED
-        progress.message = "the canary stays at 0% again"
+        progress.say("the canary stays at 0% again")
 
     if decision.reason is Reason.RELEASED and snapshot.restore_patches and not snapshot.writes.refused:
         progress.add_condition(ConditionType.RESTORE_PENDING, decision.reason, "the canary has no ready pods")
@@ -101,14 +108,14 @@ def _add_escalation(progress: _Progress, snapshot: CanarySnapshot, record: Rollb
     """Notes the first escalation with its time and condition. A later one only changes the phase and the message."""
     if record.timeline.escalated_at is None:
         progress.timeline = dataclasses.replace(progress.timeline, escalated_at=snapshot.now)
-        progress.add_condition(ConditionType.ESCALATED, decision.reason, decision.detail)
+        progress.add_condition(ConditionType.ESCALATED, decision.reason, decision.detail, statement=decision.statement)
         progress.phase = RollbackPhase.ESCALATED
         return
 
     has_traffic_again = snapshot.zero.since is None and record.timeline.zeroed_at is not None
     earlier_escalation_has_ended = record.phase is not RollbackPhase.ESCALATED
     if has_traffic_again and earlier_escalation_has_ended:
-        progress.message = decision.detail
+        progress.say(decision.detail, decision.statement)
         progress.phase = RollbackPhase.ESCALATED
 
 
@@ -161,7 +168,12 @@ def _add_end(progress: _Progress, snapshot: CanarySnapshot, record: Rollback, de
     """Notes the end of the rollback, with its final phase."""
     is_zeroed = (record.timeline.zeroed_at or progress.timeline.zeroed_at) is not None
     progress.timeline = dataclasses.replace(progress.timeline, completed_at=snapshot.now)
-    progress.add_condition(ConditionType.COMPLETED, decision.reason, _describe_end(snapshot, decision))
+    if decision.reason is Reason.DRY_RUN:
+        progress.ending = message = _describe_dry_run(snapshot)
+    else:
+        progress.ending = _describe_end(snapshot, decision)
+        message = f"{decision.reason}: {progress.ending}"
+    progress.add_condition(ConditionType.COMPLETED, decision.reason, message, statement=decision.statement)
     progress.phase = _final_phase(decision, is_zeroed=is_zeroed)
 
 
@@ -187,6 +199,8 @@ def _build_patch(
         proof=new_proof.statements if new_proof else None,
         conditions=conditions if conditions != record.conditions else None,
         message=progress.message,
+        ending=progress.ending,
+        statement=progress.statement if progress.statement != record.statement else None,
         drift_corrections=snapshot.drift.corrections if _is_drift_due(snapshot, record, progress) else None,
         # What a later status can still add
         revision=request.revision if is_first or (request.revision and not record.revision) else None,
@@ -295,11 +309,8 @@ def _final_phase(decision: Decision, *, is_zeroed: bool) -> RollbackPhase:
 
 
 def _describe_end(snapshot: CanarySnapshot, decision: Decision) -> str:
-    """The message of the condition ``Completed``."""
-    if decision.reason is Reason.DRY_RUN:
-        return _describe_dry_run(snapshot)
-
-    ending = f"{decision.reason}: {decision.detail}"
+    """Says how a real rollback has ended, and which routes a release has not restored."""
+    ending = decision.detail
     if decision.reason is not Reason.RELEASED or not snapshot.restore_patches:
         return ending
 
@@ -331,9 +342,8 @@ def build_superseded_patch(snapshot: CanarySnapshot, record: Rollback, canary: C
         state = "analysed again"
         next_revision_began_at = None
 
-    message = (
-        f"{Reason.NEW_REVISION_BEGAN}: revision {canary.revision} is {state}, this rollback was for {record.revision}"
-    )
+    ending = f"revision {canary.revision} is {state}, this rollback was for {record.revision}"
+    message = f"{Reason.NEW_REVISION_BEGAN}: {ending}"
     condition = Condition(ConditionType.COMPLETED, Reason.NEW_REVISION_BEGAN, message, snapshot.now)
     return StatusPatch(
         phase=RollbackPhase.COMPLETED if record.timeline.zeroed_at else RollbackPhase.FAILED,
@@ -345,4 +355,6 @@ def build_superseded_patch(snapshot: CanarySnapshot, record: Rollback, canary: C
         originals=None if record.originals or record.dry_run else snapshot.opt_in_rules.get(record.revision),
         conditions=(*record.conditions, condition),
         message=message,
+        ending=ending,
+        statement="",
     )

@@ -38,6 +38,7 @@ def build_record(snapshot: CanarySnapshot, request: RollbackRequest) -> NewRollb
         revision=request.revision,
         trigger=request.trigger,
         reason=request.reason,
+        grounds=request.grounds,
         requested_by=request.requested_by,
         alert=request.alert,
         dry_run=request.dry_run,

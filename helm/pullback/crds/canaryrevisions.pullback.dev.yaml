@@ -753,6 +753,9 @@ spec:
                           rule:
                             description: The name of the rule that has found the evidence. Empty if nothing is found, and before schema version 13.
                             type: string
+                          falseAlarm:
+                            description: The highest probability that a healthy revision fails with such evidence. 0 if it is unknown.
+                            type: number
                       # End of the generated part.
                       at:
                         description: When the check ended.
@@ -791,6 +794,9 @@ spec:
                         type: string
                       detail:
                         description: The reason as text.
+                        type: string
+                      statement:
+                        description: The detail without the command that ends it.
                         type: string
                       at:
                         description: When the answer last changed.

@@ -109,6 +109,22 @@ spec:
                   description: The reason as text.
                   type: string
                   maxLength: 1024
+                grounds:
+                  description: The facts in a reason that Pullback has written. Leave it out when you create a Rollback.
+                  type: object
+                  properties:
+                    code:
+                      description: The reason of the decision, for example canary-is-worse.
+                      type: string
+                    text:
+                      description: What was seen, without the code and the probability of a false alarm.
+                      type: string
+                    olderTrouble:
+                      description: The record is a page about a fix that has not helped.
+                      type: boolean
+                    undo:
+                      description: Who has undone which revert.
+                      type: string
                 failure:
                   description: Why the controller has ended the release. Only with the trigger Controller.
                   type: object
@@ -558,4 +574,10 @@ spec:
                         format: date-time
                 message:
                   description: The present state as text.
+                  type: string
+                ending:
+                  description: The message about the end of the rollback, without its code.
+                  type: string
+                statement:
+                  description: The message without its code and its command. Empty if it has no command.
                   type: string

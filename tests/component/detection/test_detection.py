@@ -130,7 +130,9 @@ async def test_in_the_mode_report_a_finding_changes_no_route(
             counts = re.match(r"requests: ([\d,]+) of \1 requests failed on the canary, 0 of [\d,]+ on stable", finding)
             assert counts, finding
             seconds_of_harm = int(counts[1].replace(",", "")) / canary[0].rate
-            assert "a false alarm this strong" in finding or seconds_of_harm > 12
+            detail = (await _status(daemon, setup))["requests"]
+            assert "a false alarm this strong" in detail or seconds_of_harm > 12
+            assert "false alarm" not in finding
             assert await setup.records() == []
             assert await setup.weights() == [90, 10]
             _, metrics = await daemon.get("/metrics")
@@ -374,6 +376,7 @@ async def test_harm_after_the_promotion_asks_for_a_revert(cluster, setup, tmp_pa
             stable.set_errors(0.5)
             record = await setup.record("Failed")
             assert record["spec"]["reason"].startswith("alert-after-promotion: ")
+            assert record["spec"]["reason"] == "{code}: {text}".format_map(record["spec"]["grounds"])
             assert "with the previous version (status 500); a dependency can be the cause" in record["spec"]["reason"]
             shown = (await pullback("status", "podinfo", "-n", setup.namespace))[1]
             assert "Users are affected" in shown

@@ -101,6 +101,9 @@ async def test_an_alert_during_a_promotion_escalates_and_changes_no_traffic(
         record = await setup.record("Failed")
         assert conditions(record) == [ESCALATED, PROMOTED]
         assert record["status"]["message"].startswith("revision-promoted: ")
+        assert record["status"]["message"] == f"revision-promoted: {record['status']['ending']}"
+        assert record["status"]["ending"].startswith(f"{record['status']['statement']}; revert the workload: pullback ")
+        assert record["spec"]["reason"] == "{code}: {text}".format_map(record["spec"]["grounds"])
         assert "zeroedAt" not in record["status"]
         assert await system.alert(starts_at=record["spec"]["alert"]["startsAt"]) == "IGNORE no-active-canary"
 

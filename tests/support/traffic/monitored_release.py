@@ -19,6 +19,7 @@ from daemon.model import protocols
 from daemon.model.canary import CanaryPhase, Controller
 from daemon.model.measurements import NO_COUNTERS, MeasuredPod, add_up
 from daemon.model.revision import DETECTION_GATE, CheckRecord
+from daemon.model.rollback import OLDER_TROUBLE
 from daemon.model.route import Backend, CanaryBackends
 from daemon.traffic.routing import routes
 from daemon.util import errors
@@ -219,6 +220,7 @@ class MonitoredRelease(protocols.Observer):
         verdict, now, steps = self.verdict, self.now, self.steps or WEIGHTS
         if self.end != "stuck":
             finding = self._monitor.bake.finding(self._canary)
+            assert finding is None or finding.is_older_trouble is (OLDER_TROUBLE in finding.text)
             self.page = self.page or (finding.text if finding else "")
         elif verdict and verdict.state == "failing":
             self._end("rolled back", CanaryPhase.FAILED)

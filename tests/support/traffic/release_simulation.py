@@ -177,7 +177,7 @@ class Release:
         return tuple((limit, requests if limit > 0.25 else requests - slow) for limit in _LATENCY_LIMITS)
 
 
-def _compare(release, seconds):
+def compare(release, seconds):
     comparison = Comparison()
     for _, canary, stable in release.intervals(seconds):
         comparison = add_interval(comparison, canary, stable, release.interval, _LIMITS, pod_seconds=None)
@@ -186,7 +186,7 @@ def _compare(release, seconds):
 
 def seconds_to_finding(release, seconds, state=VerdictState.FAILING):
     """When the verdict first has this state, and its evidence. Infinite if it never has."""
-    return find_first(_compare(release, seconds), state)
+    return find_first(compare(release, seconds), state)
 
 
 def find_false_alarm(seed, seconds):

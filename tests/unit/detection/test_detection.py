@@ -12,9 +12,10 @@ import pytest
 from daemon.detection.policy.requests import requests_check
 from daemon.detection.policy.requests.comparison import Comparison, add_interval, seconds_to_detection
 from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, RequestCounters
-from daemon.model.verdict import VerdictState
+from daemon.model.verdict import VerdictState, write_verdict
+from tests.support.builders import samples
 from tests.support.seeds import nightly
-from tests.support.traffic.release_simulation import Disturbance, Release, find_false_alarm, seconds_to_finding
+from tests.support.traffic.release_simulation import Disturbance, Release, compare, find_false_alarm, seconds_to_finding
 from tests.support.traffic.verdicts import find_first, judge_each
 
 _LIMITS = DetectionLimits()
@@ -88,8 +89,10 @@ def test_one_second_of_failures_on_the_only_canary_pod_is_no_finding(second: int
 @pytest.mark.parametrize(("seed", "canary_rate", "fault"), [(0, 50, 0.2), (1, 100, 0.5), (2, 20, 0.1)])
 def test_a_finding_about_independent_failures_says_how_rare_a_false_alarm_is(seed, canary_rate, fault):
     release = Release(random.Random(seed), canary_rate, 9 * canary_rate, fault=fault, fault_begins=20.0)
-    _, evidence = seconds_to_finding(release, 80.0)
-    assert "a false alarm this strong happens once in 1,000 revisions at most" in evidence
+    *_, (_, verdict) = judge_each(compare(release, 80.0))
+    detail = write_verdict(verdict, samples.canary(), holds=True).detail
+    assert "a false alarm this strong happens once in 1,000 revisions at most" in detail
+    assert (verdict.false_alarm, "false alarm" in verdict.evidence) == (0.001, False)
 
 
 def test_a_broken_pod_among_healthy_ones_takes_longer() -> None:

@@ -10,7 +10,16 @@ from daemon.detection.policy.requests.comparison import Comparison, add_interval
 from daemon.model.measurements import GatewayInterval, RequestCounters, TrafficSplit
 from daemon.model.verdict import VerdictState
 from tests.support.seeds import nightly
-from tests.support.traffic.traffic_models import FAULTS, LIMITS, MODELS, Traffic, delay, false_rollback, observe_healthy
+from tests.support.traffic.traffic_models import (
+    FAULTS,
+    LIMITS,
+    MODELS,
+    SECONDS,
+    Traffic,
+    delay,
+    false_rollback,
+    observe_healthy,
+)
 from tests.support.traffic.verdicts import judge_each
 
 
@@ -101,7 +110,9 @@ def test_a_finding_about_clustered_failures_gives_no_probability():
     traffic = Traffic(1, canary_rate=50, weight=10, canary_pods=2, stable_pods=5, errors=0.002)
     traffic.retry_delays = (0, 0, 0)
     FAULTS["5% fail"](traffic, 30)
-    assert traffic.find()[1].partition("; its first strike")[0].endswith("on stable")
+    *_, (_, verdict) = judge_each(traffic.comparisons(SECONDS), traffic.weight)
+    assert (verdict.state, verdict.false_alarm) == (VerdictState.FAILING, 0)
+    assert verdict.evidence.partition("; its first strike")[0].endswith("on stable")
 
 
 def test_the_estimate_follows_the_sampling_rate():

@@ -225,7 +225,7 @@ class PagedFront(Services):
     def __init__(self, *arguments, record=None, page=None, **options):
         timeline = Timeline(started_at=samples.after(-100))
         fields = {"revision": "rev1", "reason": "alert-after-promotion", "alert": None, "timeline": timeline}
-        self._page = dataclasses.replace(samples.record(RollbackPhase.FAILED), **fields | (page or {}))
+        self._page = samples.record(**{"phase": RollbackPhase.FAILED} | fields | (page or {}))
         self._records = [revision_samples.record(**record)] if record else []
         super().__init__(*arguments, **options)
 

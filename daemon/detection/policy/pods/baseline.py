@@ -245,7 +245,8 @@ def blame_older_trouble(sign: Sign, *, has_recovered: bool) -> Sign:
     """Rewords a sign for the bake of a fix. The previous version had trouble too, so a revert may not help."""
     text = sign.text.replace(_PREVIOUS, "earlier")
     history = "the service had recovered from the trouble before this release" if has_recovered else OLDER_TROUBLE
-    return sign._replace(text=text.replace(_DEPENDENCY, history))
+    is_older_trouble = _DEPENDENCY in text and not has_recovered
+    return sign._replace(text=text.replace(_DEPENDENCY, history), is_older_trouble=is_older_trouble)
 
 
 def _describe(counts: Counts, outcome: str) -> str:

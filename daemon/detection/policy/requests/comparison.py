@@ -655,16 +655,16 @@ def _find_errors(comparison: Comparison, limits: DetectionLimits) -> Iterator[Si
             if test is comparison.gateway_failures and _is_left_to_pods(found.counts, comparison):
                 found = found._replace(is_confirmed=False)
             notes = recent_load.describe_pod(comparison.failed_by_pod)
-            if found.is_confirmed and not (notes or found.is_clustered or test.clusters.has_bursts):
-                notes = (
-                    "; if requests fail independently, a false alarm this strong happens once in "
-                    f"{1 / limits.false_alarm:,.0f} revisions at most"
-                )
+            is_independent = found.is_confirmed and not (notes or found.is_clustered or test.clusters.has_bursts)
             status = harms.describe_failures(with_hung=test.lifetime.canary_failed > 2 * harms.total.canary.failed)
             notes = status + comparison.harms.describe_endpoint(Harm.FAILED, found.counts) + notes
             level = Level.LASTING if found.is_confirmed else Level.SUSPECTED
             sign = Sign(describe_counts(found.counts) + notes, level, can_be_burst=True, rule=RuleName.RARE_FAILURES)
-            yield sign._replace(is_mild=is_mild(found.counts), harmed_seconds=found.seconds)
+            yield sign._replace(
+                is_mild=is_mild(found.counts),
+                harmed_seconds=found.seconds,
+                false_alarm=limits.false_alarm if is_independent else 0.0,
+            )
 
 
 def _is_left_to_pods(at_gateway: Counts, comparison: Comparison) -> bool:

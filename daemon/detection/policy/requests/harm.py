@@ -84,6 +84,10 @@ class Sign(NamedTuple):
     """The ``RuleName`` of the rule that reports the sign. Only a sign of an outside program has none."""
     harmed_seconds: float = 0.0
     """The time from the first request that is known to be harmed until the last one."""
+    false_alarm: float = 0.0
+    """The highest probability that a healthy revision shows such a sign. 0 if it is unknown."""
+    is_older_trouble: bool = False
+    """Whether the sign is about a fix, and the trouble before that fix has never ended."""
 
 
 def build_rules(limits: DetectionLimits, burst_seconds: float = 0.0) -> Rules:

@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable
 
 from daemon.cluster.correlation import versions
 from daemon.cluster.policy.bake_failures import is_page_after_promotion
-from daemon.model.decision import without_reason
 from daemon.model.notice import ChannelStyle, DeliveryState, Notice, NoticeAction, NoticeSummary, RollbackState
 from daemon.model.rollback import ConditionType, Rollback, RollbackPhase, Trigger
 from daemon.model.rollback_status import GITOPS, CleanupState, FollowUp, FollowUpState
@@ -134,7 +133,7 @@ def describe_reason(record: Rollback) -> str:
     A finding in the bake is stored with the reason of an alert, although none fires, so that part is left out.
     """
     is_finding = is_page_after_promotion(record) and record.trigger is Trigger.DETECTION
-    return without_reason(record.reason) if is_finding else record.reason
+    return record.plain_reason if is_finding else record.reason
 
 
 def describe_drift(record: Rollback) -> str:
@@ -309,9 +308,8 @@ def _plan_end_of_call(record: Rollback, entries: tuple[NoticeEntry, ...], state:
     results = [entry for entry in entries if entry.event in {NoticeEvent.PROVED, *_FINAL_EVENTS.values()}]
     if not results:
         return []
-    end = dataclasses.replace(
-        results[-1], text=f"The rollback needs no help any more: {without_reason(results[-1].text)}"
-    )
+    result = results[-1].text if results[-1].event is NoticeEvent.PROVED else record.plain_message
+    end = dataclasses.replace(results[-1], text=f"The rollback needs no help any more: {result}")
     return [_PlannedNotice(NoticeAction.REPLY, f"{call}-ended", end)]
 
 

@@ -7,7 +7,6 @@ from daemon.cluster.policy.revisions import read_verdict
 from daemon.model.canary import Canary
 from daemon.model.revision import CanaryRevision, CheckRecord, EntryKind
 from daemon.model.verdict import VerdictState
-from daemon.oncall.accounts.words import without_statistics
 
 
 class Interruption(NamedTuple):
@@ -20,16 +19,12 @@ class Interruption(NamedTuple):
 
 def list_strikes(record: CanaryRevision | None) -> list[Interruption]:
     strikes = read_verdict(record).strikes
-    return [Interruption(strike.at, without_statistics(strike.evidence)) for strike in strikes]
+    return [Interruption(strike.at, strike.evidence) for strike in strikes]
 
 
 def list_holds(record: CanaryRevision | None) -> list[Interruption]:
     entries = (entry for entry in (record.timeline if record else ()) if entry.kind is EntryKind.CHECK)
-    return [
-        Interruption(entry.at, without_statistics(entry.subject), entry.count)
-        for entry in entries
-        if entry.key == "hold"
-    ]
+    return [Interruption(entry.at, entry.subject, entry.count) for entry in entries if entry.key == "hold"]
 
 
 def is_verdict_current(check: CheckRecord, canary: Canary, weight: float, *, is_rolled_back: bool) -> bool:

@@ -21,31 +21,36 @@ def evaluate_approval(
     approval = canary.approval
     command = pullback_command("approve", canary.ref, "--reason ...")
     if approval is None:
-        return _refuse(Reason.APPROVAL_MISSING, f"revision {canary.revision or '(unknown)'} is not approved: {command}")
+        return _refuse(
+            Reason.APPROVAL_MISSING, f"revision {canary.revision or '(unknown)'} is not approved"
+        ).add_command(command)
     if not approval.by:
-        return _refuse(Reason.APPROVAL_MISSING, f"the approval names no person (pullback.dev/approved-by): {command}")
+        return _refuse(Reason.APPROVAL_MISSING, "the approval names no person (pullback.dev/approved-by)").add_command(
+            command
+        )
     if not canary.revision or approval.revision != canary.revision:
         return _refuse(
             Reason.APPROVAL_OF_ANOTHER_REVISION,
-            f"the approval is for revision {approval.revision or '(none)'}, not for {canary.revision or '(unknown)'}: "
-            f"{command}",
-        )
+            f"the approval is for revision {approval.revision or '(none)'}, not for {canary.revision or '(unknown)'}",
+        ).add_command(command)
 
     people = current_approvers(approval, record, tolerance)
     if not people:
         is_used = bool(_earlier_approvers(approval, record, tolerance))
         origin = "was used for an earlier promotion" if is_used else "is older than this analysis of the revision"
-        return _refuse(Reason.APPROVAL_USED, f"the approval {origin}: {command}")
+        return _refuse(Reason.APPROVAL_USED, f"the approval {origin}").add_command(command)
 
     expires_at = approval_expiry(approval, record, policy.expires)
     if expires_at is None:
         return _refuse(Reason.STATE_UNKNOWN, "the expiry of the approval is not known yet")
     if expires_at <= now:
-        return _refuse(Reason.APPROVAL_EXPIRED, f"the approval expired at {expires_at:%Y-%m-%d %H:%M:%SZ}: {command}")
+        return _refuse(Reason.APPROVAL_EXPIRED, f"the approval expired at {expires_at:%Y-%m-%d %H:%M:%SZ}").add_command(
+            command
+        )
 
     if len(people) < policy.approvals:
-        detail = f"{len(people)} of {policy.approvals} people have approved ({', '.join(people)}): {command}"
-        return _refuse(Reason.APPROVAL_MISSING, detail)
+        detail = f"{len(people)} of {policy.approvals} people have approved ({', '.join(people)})"
+        return _refuse(Reason.APPROVAL_MISSING, detail).add_command(command)
     if record is None or record.started_at is None:
         return _refuse(
             Reason.STATE_UNKNOWN, "this revision has no record yet, so the use of the approval cannot be stored"

@@ -12,11 +12,13 @@ from daemon.model.canary import Canary
 from daemon.model.cause import Cause
 from daemon.model.decision import (
     MAX_ANSWER_BYTES,
+    Decision,
     GateAnswer,
     GateSnapshot,
     Reason,
     Verdict,
     closed_as_unknown,
+    closed_by,
     closed_gate,
     first_closed,
     open_gate,
@@ -157,9 +159,11 @@ def repeat_recorded(snapshot: GateSnapshot, webhook_type: WebhookType) -> GateAn
         return closed_as_unknown("the daemon has recorded no answer of this gate")
     if webhook_type is WebhookType.CONFIRM_PROMOTION and not gate.opened and _is_approved_after(snapshot, gate.at):
         return closed_as_unknown("the daemon has recorded no answer since the approval")
-    detail = f"as the daemon recorded it at {gate.at:%H:%M:%SZ}: {gate.detail}"
+    origin = f"as the daemon recorded it at {gate.at:%H:%M:%SZ}: "
     reason = Reason(gate.reason)
-    return open_gate(reason, detail) if gate.opened else closed_gate(Verdict.IGNORE, reason, detail)
+    if gate.opened:
+        return open_gate(reason, origin + gate.detail)
+    return closed_by(Decision(Verdict.IGNORE, reason, origin + gate.detail, statement=origin + gate.plain_detail))
 
 
 def _is_approved_after(snapshot: GateSnapshot, time: datetime.datetime) -> bool:
@@ -190,12 +194,9 @@ def _check_rollback(snapshot: GateSnapshot) -> GateAnswer | None:
     if snapshot.rollback is None:
         return None
     canary = snapshot.canary
-    return closed_gate(
-        Verdict.ROLL_BACK,
-        Reason.ROLLBACK_ACTIVE,
-        f"Rollback {snapshot.rollback} of revision {canary.revision} is active; "
-        f"to end it: {pullback_command('release', canary.ref)}",
-    )
+    detail = f"Rollback {snapshot.rollback} of revision {canary.revision} is active; to end it"
+    refusal = Decision(Verdict.ROLL_BACK, Reason.ROLLBACK_ACTIVE, detail)
+    return closed_by(refusal.add_command(pullback_command("release", canary.ref)))
 
 
 def _check_skipped_analysis(snapshot: GateSnapshot) -> GateAnswer | None:
@@ -377,7 +378,7 @@ def _check_approvals(snapshot: GateSnapshot) -> GateAnswer:
     )
     if decision.reason is Reason.APPROVED:
         return open_gate(decision.reason, decision.detail)
-    return closed_gate(decision.verdict, decision.reason, decision.detail)
+    return closed_by(decision)
 
 
 # -- check results

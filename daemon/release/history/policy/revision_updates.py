@@ -727,7 +727,7 @@ def _merge_gate(before: GateRecord | None, gate: GateRecord) -> GateRecord:
     soaks from 12:00, and is closed for a check from 12:05 and for an approval from 12:07, is closed since 12:05.
     """
     if before is not None and (before.opened, before.reason) == (gate.opened, gate.reason):
-        return dataclasses.replace(before, detail=gate.detail)
+        return dataclasses.replace(before, detail=gate.detail, statement=gate.statement)
     if gate.opened or gate.reason == Reason.SOAKING:
         return dataclasses.replace(gate, closed_since=None)
     closed_since = before.closed_since if before is not None and not before.opened else None
@@ -750,6 +750,6 @@ def _without_details(record: CanaryRevision) -> CanaryRevision:
     return dataclasses.replace(
         record,
         timeline=tuple(TimelineEntry(entry.at, entry.kind, entry.key, text="") for entry in record.timeline),
-        gates=tuple(dataclasses.replace(gate, detail="", at=time) for gate in record.gates),
+        gates=tuple(dataclasses.replace(gate, detail="", statement="", at=time) for gate in record.gates),
         checks=tuple(dataclasses.replace(check, detail="", at=time, stored_verdict=None) for check in record.checks),
     )

@@ -6,11 +6,13 @@ from typing import Any
 import pytest
 
 from daemon.model.canary import AlertPause, Canary, CanaryPhase, Controller, SkippedAnalysis
-from daemon.model.decision import GateAnswer, Reason, Verdict, closed_gate, open_gate
+from daemon.model.decision import GateAnswer, Reason, Verdict, closed_by, closed_gate, open_gate
+from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import CanaryRevision, EntryKind, Finish, GateRecord, RevisionPhase, TimelineEntry
 from daemon.model.rollback import Condition, ConditionType, Rollback, RollbackPhase, Timeline, Trigger
 from daemon.oncall.status.policy import canary_health
 from daemon.oncall.status.policy.canary_health import HealthState
+from daemon.release.gates.policy.approvals import evaluate_approval
 from tests.support.builders import revision_samples, samples
 from tests.support.messages.health import read_health
 
@@ -213,7 +215,7 @@ def test_the_cause_is_a_sentence_without_codes_and_statistics(condition) -> None
 
 
 @pytest.mark.parametrize(("gate", "why"), [
-    (closed(Reason.APPROVAL_MISSING, "revision rev2 is not approved: pullback approve podinfo -n shop --reason ..."),
+    (closed_by(evaluate_approval(samples.canary(), None, PromotionPolicy(), samples.after(0), 5.0)),
      "Revision rev2 is not approved."),
     (closed(Reason.CHECK_FAILED, "p95: 2 s"), "P95: 2 s."),
 ])  # fmt: skip

@@ -11,7 +11,7 @@ from daemon.model.release_memory import OutagePhase
 from daemon.model.revision import CheckRecord
 from daemon.model.verdict import VerdictState
 from daemon.oncall.accounts import advice, releases, sight
-from daemon.oncall.accounts.words import sentence, without_statistics
+from daemon.oncall.accounts.words import sentence
 from daemon.oncall.status.policy.canary_health import HealthState
 from daemon.oncall.status.policy.causes.finding import Finding, tell
 from daemon.oncall.status.policy.status_facts import StatusFacts
@@ -117,7 +117,7 @@ def find_earlier_strike(facts: StatusFacts) -> Iterator[Finding]:
     if strikes and facts.is_running and facts.limit.find(Cause.STRIKE, Cause.RETURN) is None:
         count = "a strike" if len(strikes) == 1 else f"{len(strikes)} strikes, the last"
         # Until its hold is stored, a new strike has the evidence of the suspicion.
-        evidence = "" if facts.verdict.is_struck else f": {without_statistics(strikes[-1].evidence)}"
+        evidence = "" if facts.verdict.is_struck else f": {strikes[-1].evidence}"
         yield Finding(None, tell(sentence(f"it has had {count} at {strikes[-1].at:%H:%M:%SZ}{evidence}")))
 
 
@@ -127,7 +127,7 @@ def find_doubt(facts: StatusFacts) -> Iterator[Finding]:
     if not facts.is_running or verdict.state in {VerdictState.SUSPECT, VerdictState.FAILING} or _is_restricted(facts):
         return
     if verdict.is_lasting:
-        why = f"the detection reports, without a hold: {without_statistics(verdict.evidence)}"
+        why = f"the detection reports, without a hold: {verdict.evidence}"
         yield Finding(None, tell(sentence(why)))
     elif verdict.awaits_evidence:
         yield Finding(None, tell("The detection needs more requests for a decision."))
@@ -176,4 +176,4 @@ def _explain(cause: Cause, stored_evidence: str, facts: StatusFacts) -> str:
 
 
 def _quote(check: CheckRecord) -> str:
-    return f"{without_statistics(check.verdict.evidence)} (as of {check.at:%H:%M:%SZ})"
+    return f"{check.verdict.evidence} (as of {check.at:%H:%M:%SZ})"

@@ -14,7 +14,7 @@ from daemon.model.rollback import Rollback, RollbackPhase
 from daemon.model.verdict import VerdictState
 from daemon.oncall.accounts import advice, rollbacks
 from daemon.oncall.accounts.rollback_state import find_state
-from daemon.oncall.accounts.words import sentence, without_statistics
+from daemon.oncall.accounts.words import sentence
 from daemon.oncall.status.policy import revert_health
 from daemon.oncall.status.policy.canary_health import HealthState
 from daemon.oncall.status.policy.causes.finding import Finding, tell
@@ -84,7 +84,7 @@ def find_failure(facts: StatusFacts) -> Iterator[Finding]:
     if canary.is_own_abort:  # the abort comes before the record of its rollback
         why = "Pullback has aborted the release."
         if facts.last_verdict.state is VerdictState.FAILING:
-            why += f" {sentence(without_statistics(facts.last_verdict.evidence))}"
+            why += f" {sentence(facts.last_verdict.evidence)}"
 
     steps = [advice.DEPLOY_FIX]
     if facts.rollback is not None and facts.rollback.released_by:

@@ -77,7 +77,7 @@ def find_suspension(facts: StatusFacts) -> Iterator[Finding]:
 
 def find_closed_gate(facts: StatusFacts) -> Iterator[Finding]:
     if facts.gate is not None and _read_refusal(facts) in _BLOCKING:
-        why = releases.explain_gate(facts.gate.decision.detail)
+        why = sentence(facts.gate.decision.plain_detail)
         account = tell(why, Advice("Correct the cause."), advice.roll_back(facts.canary.ref))
         yield Finding(HealthState.BLOCKED, account, _find_closing_time(facts))
 
@@ -93,7 +93,7 @@ def find_failed_check(facts: StatusFacts) -> Iterator[Finding]:
 
 def find_missing_approval(facts: StatusFacts) -> Iterator[Finding]:
     if facts.gate is not None and _read_refusal(facts) in _APPROVAL and not awaits_finish(facts):
-        why = releases.explain_missing_approval(facts.gate.decision.reason, facts.gate.decision.detail)
+        why = releases.explain_missing_approval(facts.gate.decision)
         account = tell(why, releases.approve(facts.canary.ref))
         yield Finding(HealthState.WAITING_FOR_APPROVAL, account, _find_closing_time(facts))
 

@@ -148,11 +148,11 @@ def _describe_next_gate(facts: StatusFacts) -> Account:
         promote = pullback_command("promote", canary.ref, "--weight PERCENT")
         if refusal is None:
             return tell("No controller changes its weight.", Advice("Set the next weight.", promote))
-        return tell(releases.explain_gate(refusal.detail), Advice("Wait, then set the next weight.", promote))
+        return tell(sentence(refusal.plain_detail), Advice("Wait, then set the next weight.", promote))
 
     if refusal is None:
         return tell("", _CONTINUES)
-    detail = releases.explain_gate(refusal.detail)
+    detail = sentence(refusal.plain_detail)
     if refusal.reason is Reason.SOAKING and not facts.is_daemon_stopped:
         return tell(f"The canary is under observation. {detail}", _CONTINUES)
     return tell(detail, Advice("The release waits until that changes."))

@@ -18,7 +18,7 @@ import {
   timeZone,
   toneOf,
 } from "./format";
-import { Text, splitFirstSentence, withoutCode, withoutStatistics } from "./text";
+import { Text, splitFirstSentence } from "./text";
 import { oldCanary } from "./trust";
 import type { Canary, CanaryCharts, Criterion, Entry, Marker, Pair, Points, Revision, Session } from "./types";
 
@@ -501,7 +501,7 @@ function Checks({ canary }: { canary: Canary }) {
     .filter((one) => !(one.gate === "detection" && isOutdated))
     .map((one) =>
       one.gate === "detection" && verdict?.at === one.at
-        ? { ...one, state: verdict.state, detail: verdict.evidence }
+        ? { ...one, state: verdict.state, detail: verdict.state === "failing" ? one.detail : verdict.evidence }
         : one,
     );
   const answers = Object.entries(GATES).flatMap(([key, label]) =>
@@ -544,7 +544,7 @@ function Checks({ canary }: { canary: Canary }) {
                   <code class="quiet">{key}</code>
                 </>,
                 <span class={`tag ${gate.open ? "good" : "warn"}`}>{gate.open ? "Yes" : "No"}</span>,
-                <Text text={withoutStatistics(gate.detail)} quotes={canary.health.quotes} />,
+                <Text text={gate.detail} quotes={canary.health.quotes} />,
               ],
             }))}
           />
@@ -622,7 +622,7 @@ function TimelineEntry({ entry }: { entry: Entry }) {
         <span aria-hidden="true">{sign}</span> {name}
       </span>
       <span>
-        {entry.isByPerson ? entry.text : <Text text={withoutStatistics(entry.text).replace(" -> ", " → ")} />}
+        {entry.isByPerson ? entry.text : <Text text={entry.text.replace(" -> ", " → ")} />}
         {entry.count > 1 && (
           <span class="quiet">
             {" "}
@@ -690,7 +690,7 @@ function Rollbacks({ canary }: { canary: Canary }) {
               <Clock time={one.received} />
             </a>,
             one.versionName ?? one.revision,
-            one.trigger === "Manual" ? one.reason : <Text text={withoutStatistics(withoutCode(one.reason))} />,
+            one.trigger === "Manual" ? one.reason : <Text text={one.plainReason} />,
             describePhase(one),
             one.secondsToZero === null ? "–" : duration(one.secondsToZero),
           ],

@@ -3,7 +3,7 @@ import { Comparison } from "./comparison";
 import { Evidence } from "./evidence";
 import { Clock, Command, Loading, NextStep, Problem, Summary, Table } from "./components";
 import { canaryLink, clock, duration, percent } from "./format";
-import { Text, withoutCode } from "./text";
+import { Text } from "./text";
 import type { RollbackDetails, Session } from "./types";
 
 const TONES = { "in-progress": "bad", "at-zero": "warn", "action-required": "bad", completed: "warn" };
@@ -126,7 +126,7 @@ function Change({ rollback }: { rollback: RollbackDetails }) {
         </p>
       )}
       <p class="quiet">
-        <Text text={withoutCode(rollback.message)} quotes={listQuotes(rollback)} />
+        <Text text={rollback.plainMessage} quotes={listQuotes(rollback)} />
       </p>
     </>
   );

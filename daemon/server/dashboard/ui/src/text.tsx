@@ -50,16 +50,3 @@ export function splitFirstSentence(text: string, quotes: string[]): [string, str
   const end = [...text.matchAll(/\. /g)].find(({ index }) => !isQuoted(text, index + 1, quotes))?.index;
   return end === undefined ? [text, ""] : [text.slice(0, end + 1), text.slice(end + 2)];
 }
-
-/** A text of Pullback without the value of a reason at its start, such as `alert-fires: `. */
-export function withoutCode(text: string): string {
-  return text.replace(/^[a-z]+(-[a-z]+)+: /, "");
-}
-
-/** A finding of Pullback without the probability of a false alarm, which only the table of checks shows. */
-export function withoutStatistics(text: string): string {
-  return text.replace(
-    /; (if requests fail independently, )?a false alarm (this strong )?happens once in [\d,]+ revisions at most/,
-    "",
-  );
-}

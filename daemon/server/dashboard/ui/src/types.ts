@@ -172,6 +172,7 @@ export interface Rollback {
   phase: string;
   trigger: string;
   reason: string;
+  plainReason: string; // without a code and the probability of a false alarm
   requestedBy: string;
   dryRun: boolean;
   onset: string | null;
@@ -198,6 +199,7 @@ export interface Rollback {
     error: string | null;
   }[];
   message: string;
+  plainMessage: string; // without a code
 }
 
 export interface RollbackDetails extends Rollback {
