@@ -15,7 +15,7 @@ class ListTurns:
     """Limits the concurrent lists of one kind. Each kind has its own turns, so one whose lists hang delays no other."""
 
     def __init__(self, absent_seconds: float = 0.0) -> None:
-        """For ``absent_seconds``, the answer that the kind is not installed stands for all namespaces."""
+        """An answer that the kind is not installed stands for all namespaces, for ``absent_seconds``."""
         self._absent_seconds = absent_seconds
         self._places = asyncio.Semaphore(_LISTS_AT_ONCE)
         self._absence = ""

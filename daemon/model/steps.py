@@ -126,7 +126,7 @@ class RemoveAlertPause:
     canary: CanaryRef
     fingerprints: tuple[str, ...]
     resolved: ResolvedAlert | None = None
-    """The same write stores the end of this alert."""
+    """An alert whose end this write stores too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -148,6 +148,12 @@ def test_each_line_states_one_fact(breaks_rule, wrong, right):
     assert places == []
 
 
+def test_no_docstring_begins_with_a_pronoun_for_its_subject():
+    pronoun = re.compile(r'^\s*"""(It|Its|They|Their|That|Those|The same)\b.*', re.MULTILINE)
+    assert pronoun.search('    """That of the template."""')
+    assert [found[0] for path in DAEMON.rglob("*.py") for found in pronoun.finditer(path.read_text("utf-8"))] == []
+
+
 def test_no_test_imports_a_test() -> None:
     importing = {
         str(path.relative_to(CHECKOUT))

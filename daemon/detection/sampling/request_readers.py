@@ -209,9 +209,9 @@ class PodReader:
             )
         self._is_grpc_declared = declares_grpc(store, canary)
         if self.list_seconds < math.inf:
-            self._follow_neighbours(store, canary)
+            self._follow_neighbors(store, canary)
 
-    def _follow_neighbours(self, store: Store, canary: Canary) -> None:
+    def _follow_neighbors(self, store: Store, canary: Canary) -> None:
         """Finds out what other routes and Services mean for the counters. It reads more than the canary's own objects,
         so it is only for canaries whose state must be fresh."""
         backends = canary.backends

@@ -45,11 +45,11 @@ class CheckFailures:
     """The checks whose first failure is enough."""
 
     def at(self, revision: str, weight: float) -> CheckFailures:
-        """These failures, or none if they belong to another revision or weight."""
+        """Returns these failures, or none if they belong to another revision or weight."""
         return self if (self.revision, self.weight) == (revision, weight) else CheckFailures(revision, weight)
 
     def add(self, results: Iterable[CheckStatus]) -> CheckFailures:
-        """These failures together with the new results."""
+        """Returns these failures together with the new results."""
         counts = dict(self.counts)
         definite = set(self.definite)
         for check in results:

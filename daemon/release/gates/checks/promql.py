@@ -95,7 +95,7 @@ class Options(CheckOptions):
     max: Number | None = None
     """The highest value that passes."""
     stable: QueryTemplate | None = None
-    """The same query for the stable version, for ``ratio``."""
+    """The query for the stable version, for ``ratio``."""
     ratio: Ratio | None = None
     """Limits for the canary's value divided by the stable version's."""
     sample: Sample | None = None
