@@ -20,8 +20,9 @@ $(BIN)/python:
 
 # A new release of a package must not break unchanged code. With `CONSTRAINTS=`, a new .venv gets the newest versions.
 CONSTRAINTS := constraints.lock
+# Python compiles a module at its first import, and most of the installed ones are never imported.
 # Unlike flags, these variables also pin the build backend in every version of pip.
-INSTALL := PIP_CONSTRAINT=$(CONSTRAINTS) PIP_BUILD_CONSTRAINT=$(CONSTRAINTS) $(BIN)/python -m pip install --quiet --disable-pip-version-check
+INSTALL := PIP_CONSTRAINT=$(CONSTRAINTS) PIP_BUILD_CONSTRAINT=$(CONSTRAINTS) $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
 
 $(VENV)/installed: EXTRA := test
 $(VENV)/installed-demo: EXTRA := demo
@@ -44,7 +45,7 @@ $(VENV)/compiled: $(VENV)/installed
 
 # Component tests wait for most of their time, so more processes than cores are faster.
 _test-component: $(VENV)/compiled
-	$(QUICK) -n 6 tests/component $(ARGS)
+	$(QUICK) -n 4 tests/component $(ARGS)
 
 # The others only compute. They give way to the component tests, but a lower priority would starve them on a busy machine.
 _test-others: $(VENV)/compiled

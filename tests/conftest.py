@@ -2,6 +2,7 @@
 
 import asyncio
 import gc
+import itertools
 import os
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -44,7 +45,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     long = set(Path(__file__).with_name("long.txt").read_text("utf-8").splitlines())
     for item in items:
         function = item.nodeid.removeprefix("tests/").partition("[")[0]
-        if function in long or function.partition("::")[0] in long:
+        if not long.isdisjoint(itertools.accumulate(function.split("::"), "{}::{}".format)):  # its file, class or name
             item.add_marker(pytest.mark.long)
         if item.get_closest_marker("slow") or item.get_closest_marker("long"):
             item.add_marker(pytest.mark.timeout(_SLOW_TEST_TIMEOUT_SECONDS))
