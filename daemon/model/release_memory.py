@@ -183,8 +183,8 @@ class Outage:
 
     @property
     def seconds(self) -> float:
-        """For how long the outage has harmed users."""
-        return (self.harmed_at - self.since).total_seconds()
+        """For how long the outage has harmed users. A new leader's clock can be behind the stored start."""
+        return max(0.0, (self.harmed_at - self.since).total_seconds())
 
     @property
     def is_peak(self) -> bool:

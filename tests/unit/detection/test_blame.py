@@ -3,7 +3,8 @@
 import pytest
 
 from daemon.detection.policy.whole_service.blame import ROWS, Case, Effect, decide
-from daemon.model.release_memory import OUTAGE_SECONDS
+from daemon.model.release_memory import OUTAGE_SECONDS, Outage
+from tests.support.builders import samples
 
 REAL = {"is_real": True, "is_against_canary": True}
 PROMPTED = {"is_prompted": True, "is_against_canary": True}
@@ -34,6 +35,11 @@ def test_a_row_applies_from_its_time_on(situation):
     assert (row.situation, row.effect) == (situation, effect)
     if seconds:
         assert decide(Case(seconds - 0.1, **facts)).effect is effect_before
+
+
+def test_an_outage_is_held_although_the_clock_of_a_new_leader_is_behind_its_start():
+    outage = Outage(since=samples.after(100), harmed_at=samples.after(40))
+    assert decide(Case(outage.seconds, **REAL)).effect is Effect.HOLD
 
 
 def list_cases(seconds, **fixed):
