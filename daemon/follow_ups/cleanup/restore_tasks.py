@@ -53,6 +53,9 @@ class ServiceRestoreTask(Task):
             await self._fallback_client.restore_service(ref, canary.workload_namespace, canary.canary_service)
         self._redirected.discard(ref)
         self._restored |= {(ref, record.uid) for record in self._store.records(ref) if _has_fallback(record)}
+
+        # Each rollback adds an entry, so those of deleted records must go.
+        self._restored &= {(known, record.uid) for known, _ in self._restored for record in self._store.records(known)}
         return None
 
 

@@ -1,5 +1,6 @@
 """The leader restores a redirected Service when its canary exists."""
 
+import dataclasses
 from typing import Any
 from unittest.mock import AsyncMock
 
@@ -45,3 +46,13 @@ async def test_a_service_is_restored_when_its_canary_exists_again() -> None:
     assert await task.work(samples.REF, leadership) is None
     assert fallback_client.restored == [("shop", "podinfo-canary")]
     assert not task.concerns(samples.REF)
+
+
+async def test_the_task_forgets_the_rollbacks_whose_records_are_deleted():
+    store = Store()
+    store.known = samples.canary()
+    task = ServiceRestoreTask(task_context(store=store, live=AsyncMock(), fallback_client=FallbackClient()))
+    for uid in ("first", "second", "third"):
+        store._record = dataclasses.replace(store._record, uid=uid)
+        await task.work(samples.REF, Leadership(lambda: 0.0, 1.0))
+    assert task._restored == {(samples.REF, "third")}
