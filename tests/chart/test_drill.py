@@ -107,7 +107,7 @@ class Watched(KubernetesClient):
 
     calls: set[tuple[str, str, str]]
 
-    async def _send(self, method: str, path: str, *given: Any) -> Any:
+    async def _send(self, method: str, path: str, *given: Any, **named: Any) -> Any:
         parts = path.strip("/").split("/")
         group = parts[1] if parts[0] == "apis" else ""
         rest = parts[parts.index("namespaces") + 2 :]
@@ -115,7 +115,7 @@ class Watched(KubernetesClient):
         name = rest[1] if len(rest) > 1 and rest[1] == NAME else ""
         resource = "/".join([rest[0], *rest[2:]])
         self.calls.add((verb, f"{resource}.{group}".rstrip("."), name))
-        return await super()._send(method, path, *given)
+        return await super()._send(method, path, *given, **named)
 
 
 async def test_a_drill_needs_only_the_permissions_of_its_role(
