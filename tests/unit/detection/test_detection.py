@@ -154,7 +154,10 @@ def _pod(name: str, requests: int, slow_share: float, serving: float) -> PodInte
 
 def test_the_finding_gives_the_numbers_since_the_fault_began() -> None:
     release = Release(random.Random(3), fault=0.2, fault_begins=60.0, errors=0.0)
-    at, text = seconds_to_finding(release, 90.0)
+    at, verdict = next(
+        judged for judged in judge_each(compare(release, 90.0)) if judged[1].state is VerdictState.FAILING
+    )
+    text = write_verdict(verdict, samples.canary(), holds=True).detail
     assert 60 < at < 65
     numbers = [int(word.replace(",", "")) for word in text.replace(";", "").split() if word.replace(",", "").isdigit()]
     failed, requests, _, _, stages = numbers
