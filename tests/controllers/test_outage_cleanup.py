@@ -44,7 +44,16 @@ async def test_a_rollout_loses_its_pods_and_gets_them_back_with_a_retry(start, r
     await release.alert(status="resolved")
     await release.until(lambda: release.of_kind("Rollback")[0]["status"]["phase"] == "Completed")
     await release.patch(ROLLOUT, status={"abort": False})
-    await release.until(lambda: release.percent("v2") == release.driver.weight)
+
+    def has_weight():
+        return release.percent("v2") == release.driver.weight
+
+    # Also without Pullback, Argo Rollouts 1.11 calls a Job that the abort has ended inconclusive, and then pauses.
+    await release.until(lambda: has_weight() or release.status(ROLLOUT).get("message") == "InconclusiveAnalysisRun")
+    if router == "blue-green" and not has_weight():
+        await release.until(lambda: release.ready("v2"))
+        await release.patch(ROLLOUT, status={"pauseConditions": None})
+    await release.until(has_weight)
 
 
 @pytest.mark.parametrize("moment", ["strike", "before the first weight", "unready pods"])
