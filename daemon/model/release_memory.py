@@ -317,6 +317,8 @@ class ReleaseMemory:
     """Endpoints that have harmed users, and have given no good answer since the strike."""
     has_hung: bool = False
     """Requests hung at the last strike."""
+    burst_at: datetime.datetime | None = None
+    """When a burst of failures had passed. Set while it explains why the canary has failed more often than stable."""
     baselines: tuple[StoredBaseline, ...] = ()
     """What the service answered before the release. The baselines are removed when the bake ends."""
     outage: Outage | None = None
@@ -347,4 +349,5 @@ class ReleaseMemory:
         neighbor = self.neighbor and (self.neighbor.outage.since, self.neighbor.releases, self.neighbor.is_over)
         bake = self.bake_ends_at, self.pods_since, self.recovered_at, bool(self.trouble)
         sight = self.sight.lost_since, self.sight.is_lasting, self.sight.is_overdue
-        return self.is_fix, traffic, self.baselines, outage, aftermath, self.recoveries, bake, neighbor, sight
+        past = self.baselines, self.recoveries, self.burst_at
+        return self.is_fix, traffic, past, outage, aftermath, bake, neighbor, sight

@@ -109,6 +109,17 @@ class CanaryVerdict:
         has_too_few = self.state is VerdictState.UNKNOWN and self.memory.sums.canary_clear < JUDGED_REQUESTS
         return has_too_few or self.memory.sight.is_blind
 
+    @property
+    def last_burst_at(self) -> datetime.datetime | None:
+        """The time of the last errors that the detection has dealt with: by a strike, or by seeing them pass.
+
+        None while the detection is blind, or sees the promoted pods fail. Later errors are then possible.
+        """
+        if self.memory.sight.is_blind or self.memory.trouble:
+            return None
+        times = (self.memory.burst_at, *(strike.at for strike in self.strikes))
+        return max(filter(None, times), default=None)
+
     def describe(self) -> str:
         return (_LASTING if self.is_lasting else "") + self.evidence
 

@@ -125,7 +125,7 @@ class SnapshotBuilder:
                 has_had_weight=current is not None and any(one.weight for one in current.weights),
                 first_request_at=_find_first_request(current),
                 was_held_as_different=_was_found_different(current),
-                struck_at=_find_last_strike(current),
+                burst_at=read_verdict(current).last_burst_at,
                 is_unrecorded=_is_unrecorded(canary, workload, revisions, routes),
                 is_after_failure=is_after_failure(canary, revisions),
                 earlier_ended_at=find_earlier_end(canary, revisions),
@@ -448,12 +448,6 @@ def _find_first_request(record: CanaryRevision | None) -> datetime.datetime | No
 def _was_found_different(record: CanaryRevision | None) -> bool:
     verdict = read_verdict(record)
     return verdict.is_latency or verdict.different_seconds > 0
-
-
-def _find_last_strike(record: CanaryRevision | None) -> datetime.datetime | None:
-    verdict = read_verdict(record)
-    explains_errors = not (verdict.memory.sight.is_blind or verdict.memory.trouble)
-    return verdict.strikes[-1].at if verdict.strikes and explains_errors else None
 
 
 def _checksum(request: RollbackRequest | None, canary: Canary | None) -> str:

@@ -30,7 +30,7 @@ from daemon.detection.policy.verdict import Sources
 from daemon.detection.policy.whole_service import Judgement, Service, analysis, neighbors, stages
 from daemon.model.cause import Cause
 from daemon.model.hold import Hold
-from daemon.model.measurements import DetectionLimits, GatewayInterval, PodInterval, TrafficSplit
+from daemon.model.measurements import DetectionLimits, GatewayInterval, Harm, PodInterval, TrafficSplit
 from daemon.model.release_memory import CanarySight, Outage, OutagePhase, ReleaseMemory, Source, Sums
 from daemon.model.verdict import JUDGED_REQUESTS, CanaryVerdict, Strike, VerdictState
 from daemon.model.weights import FULL_PERCENT
@@ -490,6 +490,7 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
         sums=_sum_up(requests),
         untested=tuple(sorted(requests.harms.untested)),
         has_hung=requests.has_hung,
+        burst_at=_follow_burst(memory.burst_at, requests, situation.at),
     )
     memory = neighbors.advance(state.service, memory, situation.others, situation.at, is_resumed=situation.is_resumed)
     verdict = silent_canary.apply(
@@ -499,6 +500,20 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
     verdict = situation.silences.apply(stuck.prolong(verdict, state.verdict, pods, now))
     lost_share = max(lost_answers.find_lost_share(state.shortfall, memory), situation.silences.stuck_share)
     return dataclasses.replace(state, verdict=verdict, pods=pods, lost_share=lost_share)
+
+
+def _follow_burst(
+    burst_at: datetime.datetime | None, requests: Comparison, at: datetime.datetime
+) -> datetime.datetime | None:
+    """Returns when the one burst that explains the canary's failures had passed. None if there is no such burst.
+
+    A burst can be too short for a strike, or lie between two samples. It still raises Pullback's own alerts.
+    """
+    watches = (harms.total.find_watch(Harm.FAILED) for harms in (requests.harms, requests.gateway_harms))
+    explains = [watch.is_explained_by_burst for watch in watches if watch.burst]
+    if not explains:
+        return burst_at  # the previous leader can have seen it
+    return (burst_at or at) if all(explains) else None
 
 
 def _settle_wait_for_evidence(verdict: CanaryVerdict, carried: _Carried, memory: ReleaseMemory) -> CanaryVerdict:

@@ -37,7 +37,7 @@ def describe_further(alert: AlertPause, canary: Canary, revisions: Sequence[Cana
 
 
 def describe_late(alert: AlertPause, canary: Canary) -> Account:
-    """The account of an alert that has begun after a repair or a strike, and has outlasted the window of its rule."""
+    """The account of an alert that has begun after a repair or a burst, and has outlasted the window of its rule."""
     return Account(
         f"{canary.ref}: {alert.alertname} still fires after the promotion",
         "Users can be affected.",

@@ -34,13 +34,13 @@ def evaluate_alert(
     """
     decision = _evaluate_by_rule(snapshot, alert, rule=rule, labels=labels, evidence=evidence)
 
-    # A silence, an inhibition or a recent strike can weaken what the rule asks for.
+    # A silence, an inhibition or a recent burst can weaken what the rule asks for.
     if alert.suppression:
         decision = suppressed_alerts.soften(snapshot, alert, rule, decision)
-    elif decision.reason is Reason.ALERT_FIRES and own_pods.is_answered_by_strike(snapshot, alert):
+    elif decision.reason is Reason.ALERT_FIRES and own_pods.is_explained_by_burst(snapshot, alert):
         decision = _evaluate_pause(snapshot, alert)
     elif decision.reason in {Reason.PROMOTION_IN_PROGRESS, Reason.ALERT_AFTER_PROMOTION}:
-        decision = own_pods.check_strike_before_promotion(snapshot, alert) or decision
+        decision = own_pods.check_burst_before_promotion(snapshot, alert) or decision
 
     canary = snapshot.canary
     if decision.verdict is not Verdict.PAUSE or canary is None:
@@ -53,7 +53,7 @@ def evaluate_alert(
 def _evaluate_by_rule(
     snapshot: CanarySnapshot, alert: Alert, rule: PolicyRule, labels: LabelNames, evidence: AlertEvidence
 ) -> Decision:
-    """What the rule of an alert asks for, before a suppression or a strike weakens it."""
+    """What the rule of an alert asks for, before a suppression or a burst weakens it."""
     if rule.action is AlertAction.IGNORE:
         return Decision(Verdict.IGNORE, Reason.POLICY_IGNORES, str(rule))
     if not alert.firing:
@@ -300,9 +300,9 @@ def _build_note_of_earlier_errors(
     If it is known when those errors leave the alert's window, the note has that time as ``due_at``. An alert that still
     fires then pages.
     """
-    is_after_strike = decision == own_pods.check_strike_before_promotion(snapshot, alert)
-    if is_after_strike:
-        due_at = own_pods.find_end_of_strike_errors(snapshot, alert)
+    is_after_burst = decision == own_pods.check_burst_before_promotion(snapshot, alert)
+    if is_after_burst:
+        due_at = own_pods.find_end_of_burst_errors(snapshot, alert)
         return dataclasses.replace(application_alerts.build_note(alert), due_at=due_at)
 
     is_older_application_alert = decision.reason is Reason.ALERT_OLDER_THAN_REVISION and evidence.is_about_application

@@ -2,7 +2,8 @@
 
 - An alert is evidence about the pods that served the requests.
 - The rule of an alert looks back over a *window*, so errors can raise it or keep it firing after they have ended.
-- Such errors can be those of an earlier revision, of another canary, or of a strike that has already answered them.
+- Such errors can be those of an earlier revision, of another canary, or of a *burst*.
+- A burst is errors that the detection has dealt with: it has given a strike, or has seen them pass.
 - Errors explain an alert until they have left its window, and for ``_RESOLVE_SECONDS`` more.
 - The examples below are for rules without ``keep_firing_for``.
 - Each ``check_`` function returns the decision to ignore the alert, or ``None`` if it has no objection.
@@ -182,13 +183,13 @@ def _has_outlasted_other_canary(snapshot: CanarySnapshot, alert: Alert, other_ze
     return (snapshot.now - since).total_seconds() > window + alert.keep_firing_for + _RESOLVE_SECONDS
 
 
-def is_answered_by_strike(snapshot: CanarySnapshot, alert: Alert) -> bool:
-    """Whether the errors of the last strike can keep one of Pullback's own alerts firing.
+def is_explained_by_burst(snapshot: CanarySnapshot, alert: Alert) -> bool:
+    """Whether the errors of the last burst can keep one of Pullback's own alerts firing.
 
-    They must not count twice. The alert holds the release meanwhile, and the detection judges the second chance.
+    They must not count twice. The alert holds the release meanwhile, and the detection judges later requests.
     """
     canary = snapshot.canary
-    errors_end_at = find_end_of_strike_errors(snapshot, alert)
+    errors_end_at = find_end_of_burst_errors(snapshot, alert)
     if canary is None or errors_end_at is None:
         return False
 
@@ -198,31 +199,31 @@ def is_answered_by_strike(snapshot: CanarySnapshot, alert: Alert) -> bool:
     return snapshot.now <= errors_end_at
 
 
-def check_strike_before_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
-    """An alert that the errors of a strike explain is only noted during and after the promotion.
+def check_burst_before_promotion(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:
+    """An alert that the errors of a burst explain is only noted during and after the promotion.
 
     A short release reaches its promotion before those errors raise the alert.
     """
-    due_at = find_end_of_strike_errors(snapshot, alert)
+    due_at = find_end_of_burst_errors(snapshot, alert)
     if due_at is None or alert.began_at >= due_at:
         return None
     return Decision(
         Verdict.IGNORE,
         Reason.ALREADY_HANDLED,
-        f"the window of {alert.name} still has the errors of the strike; it pages if it still fires at "
-        f"{due_at:%H:%M:%SZ}",
+        f"the window of {alert.name} still has a burst of errors from before the promotion; "
+        f"it pages if it still fires at {due_at:%H:%M:%SZ}",
     )
 
 
-def find_end_of_strike_errors(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime | None:
-    """When the errors of the last strike no longer explain the alert. None if it does not yield to a strike.
+def find_end_of_burst_errors(snapshot: CanarySnapshot, alert: Alert) -> datetime.datetime | None:
+    """When the errors of the last burst no longer explain the alert. None if it does not yield to a burst.
 
-    With a strike at 12:00:00 and a rule that states a window of 90 seconds, the time is 12:03:30.
+    With a burst at 12:00:00 and a rule that states a window of 90 seconds, the time is 12:03:30.
     """
-    struck_at = snapshot.traffic.struck_at
-    if struck_at is None or alert.annotations.get(YIELDS_ANNOTATION) != "true":
+    burst_at = snapshot.traffic.burst_at
+    if burst_at is None or alert.annotations.get(YIELDS_ANNOTATION) != "true":
         return None
-    return formats.add_seconds(struck_at, _drain_time.estimate_delay(alert) + _RESOLVE_SECONDS)
+    return formats.add_seconds(burst_at, _drain_time.estimate_delay(alert) + _RESOLVE_SECONDS)
 
 
 def check_earlier_harm(snapshot: CanarySnapshot, alert: Alert) -> Decision | None:

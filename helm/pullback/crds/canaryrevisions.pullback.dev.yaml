@@ -307,6 +307,10 @@ spec:
                               hung:
                                 description: Requests hung at the last strike.
                                 type: boolean
+                              burstAt:
+                                description: When a burst of failures had passed. Set while it explains why the canary has failed more often than stable.
+                                type: string
+                                format: date-time
                               baselines:
                                 description: What the service answered before the release. The baselines are removed when the bake ends.
                                 type: array

@@ -194,7 +194,7 @@ GATES = {"hold_webhook_types": frozenset({"confirm-traffic-increase"})}
 
 def decide_after_strike(seconds, annotations=YIELDING, suppression="", **changes):
     alert = dataclasses.replace(samples.alert(), annotations=annotations, suppression=suppression)
-    traffic = TrafficFacts(struck_at=samples.after(30))
+    traffic = TrafficFacts(burst_at=samples.after(30))
     facts = {"now": samples.after(30 + seconds), "traffic": traffic, "canary": samples.canary(**GATES)} | changes
     return evaluation.evaluate_alert(samples.snapshot(**facts), alert, samples.ROLLBACK, LabelNames(), OWN).verdict
 
@@ -233,7 +233,7 @@ PROMOTIONS = [
 def decide_after_promotion(promotion, starts_at=150, annotations=YIELDING):
     """The strike began at 30 seconds. Returns the verdict, and the note that the alert leaves."""
     alert = dataclasses.replace(samples.alert(), annotations=annotations, starts_at=samples.after(starts_at))
-    traffic = TrafficFacts(struck_at=samples.after(30))
+    traffic = TrafficFacts(burst_at=samples.after(30))
     snapshot = samples.snapshot(now=samples.after(starts_at + 1), traffic=traffic, **promotion)
     decision = evaluation.evaluate_alert(snapshot, alert, samples.ROLLBACK, LabelNames(), OWN)
     return decision.verdict, evaluation.build_ignored_pause(snapshot, alert, decision, OWN)

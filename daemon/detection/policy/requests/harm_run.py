@@ -47,6 +47,8 @@ _CLEAR_AGAIN = 4.5
 _FIRST_SECONDS = 5.0
 _FIRST_REQUESTS = 30
 _SHARE_BY_CHANCE = 1.5
+_BURST_PART = 0.75
+"""One burst explains the harm of a canary if it has this part of what exceeds stable's."""
 _FEW_REQUESTS = 100
 """With fewer requests on stable, half of ``Rule.times`` applies. The likelihood ratio already allows for an uncertain
 rate."""
@@ -179,6 +181,8 @@ class Watch:
     level: Level | None = None
     refuting: float = 0.0
     """After a strike for harm that no retries explain: until so many good answers, new harm is the same one."""
+    burst: float = 0.0
+    """The harmed requests of the largest run that has ended, and that was too dense for chance."""
 
     def add(self, canary: Tally, stable: Tally, rule: Rule, context: Context) -> Watch:
         now = context.now
@@ -187,9 +191,18 @@ class Watch:
             earlier = self.canary[0] if self.canary[0] > self.refuting else 0.0
             run = (run or Run(now, earlier)).add(canary, stable, now)
         peak = self.peak.add(stable, now - self.at)
-        added = Watch(total((self.canary, canary)), total((self.stable, stable)), now, peak, refuting=self.refuting)
-        if run is None or run.is_refuted(rule):
+        added = Watch(
+            total((self.canary, canary)),
+            total((self.stable, stable)),
+            now,
+            peak,
+            refuting=self.refuting,
+            burst=self.burst,
+        )
+        if run is None:
             return added
+        if run.is_refuted(rule):
+            return dataclasses.replace(added, burst=max(self.burst, added._count_burst(run, rule)))
         level = added.weigh(run, rule, context)
         if level is not None and not canary[1]:
             # Later good answers of stable can be the end of a shared outage.
@@ -197,6 +210,19 @@ class Watch:
         is_struck = level is not None and level >= Level.CLEAR and not rule.has_retries
         refuting = run.count_refuting(rule) if is_struck else self.refuting
         return dataclasses.replace(added, run=run, level=level, refuting=refuting)
+
+    def _count_burst(self, run: Run, rule: Rule) -> float:
+        """Returns the harmed requests of a run that has ended. 0 if a low, steady rate can have caused them."""
+        requests, harmed = run.canary
+        allowed = max(_USUAL_RATE, self._allowed_rate(run, rule))
+        is_dense = _compare_exactly((requests - run.answers, harmed), allowed) >= _CLEAR
+        return harmed if is_dense and harmed >= _MIN_HARMED else 0.0
+
+    @property
+    def is_explained_by_burst(self) -> bool:
+        """Whether the canary has had little more harm than stable, apart from one burst that has passed."""
+        requests, harmed = self.canary
+        return self.burst >= _BURST_PART * (harmed - rate(self.stable) * requests)
 
     def is_current(self, now: float) -> bool:
         return self.run is not None and now - self.run.harmed_at <= _HOLD_SECONDS_PER_ATTEMPT * self.run.bursts

@@ -97,7 +97,7 @@ def _find_further_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
 
 
 def _find_late_alerts(facts: ReleaseFacts) -> Iterator[DueNotice]:
-    """Finds the alerts that have begun after a repair or a strike. They page only if they outlast their rule's
+    """Finds the alerts that have begun after a repair or a burst. They page only if they outlast their rule's
     window."""
     record = newest(facts.recent)
     if record is None or after_rollback.is_stable_paged(facts):
