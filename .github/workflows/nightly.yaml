@@ -44,7 +44,7 @@ jobs:
       CLUSTER_SERVICE_IMAGE: service
       CLUSTER_PREVIOUS_IMAGE: pullback:previous
       # The released commit from which the tests upgrade.
-      PREVIOUS_COMMIT: b532537d
+      PREVIOUS_COMMIT: db429898
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: {fetch-depth: 0}

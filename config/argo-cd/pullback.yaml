@@ -32,7 +32,7 @@ spec:
       valuesObject:
         image:
           repository: registry.example.com/team/pullback
-          tag: "0.12.0"
+          tag: "0.13.0"
         rbac:
           namespaces: [shop]
         generateSecrets: false

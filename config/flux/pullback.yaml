@@ -42,7 +42,7 @@ spec:
     upgradeDefinitions: false
     image:
       repository: registry.example.com/team/pullback
-      tag: "0.12.0"
+      tag: "0.13.0"
     rbac:
       namespaces: [shop]
     generateSecrets: false

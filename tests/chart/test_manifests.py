@@ -42,7 +42,7 @@ def test_every_manifest_is_a_known_kind_with_a_name_and_labels(values: Values) -
         assert labels["app.kubernetes.io/name"] == "pullback"
         assert labels["app.kubernetes.io/instance"] == "pullback"
         assert labels["app.kubernetes.io/managed-by"] == "Helm"
-        assert labels["app.kubernetes.io/version"] == "0.12.0"
+        assert labels["app.kubernetes.io/version"] == "0.13.0"
         identity = (one["kind"], metadata.get("namespace"), metadata["name"])
         assert identity not in seen
         seen.add(identity)

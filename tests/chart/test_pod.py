@@ -136,7 +136,7 @@ def test_pod_options_are_rendered() -> None:
     daemon = container(render(EVERYTHING))
     assert {"name": "PULLBACK_LOG__LEVEL", "value": "debug"} in daemon["env"]
     assert daemon["image"] == f"registry.example/pullback@sha256:{'0' * 64}"
-    assert container(render(MINIMAL))["image"] == "pullback:0.12.0"
+    assert container(render(MINIMAL))["image"] == "pullback:0.13.0"
     assert container(render({**MINIMAL, "image": {"tag": "dev"}}))["image"] == "pullback:dev"
 
 
