@@ -18,13 +18,13 @@ RUN /opt/build/bin/pip wheel --no-index --no-deps --no-build-isolation --wheel-d
  && /opt/pullback/bin/pip uninstall --yes pip
 
 # cosign verifies images for checks of kind `signature`. The checksums are those in action.yml of
-# sigstore/cosign-installer, commit 3094a48.
+# sigstore/cosign-installer, commit 881c63b.
 FROM scratch AS cosign-amd64
-ADD --chmod=0755 --checksum=sha256:c956e5dfcac53d52bcf058360d579472f0c1d2d9b69f55209e256fe7783f4c74 \
-    https://github.com/sigstore/cosign/releases/download/v3.0.6/cosign-linux-amd64 /cosign
+ADD --chmod=0755 --checksum=sha256:912502def4baf810eaf36b210a4f51e1da214f9f6d664e2a9a2154cfc67ee0d6 \
+    https://github.com/sigstore/cosign/releases/download/v3.1.5/cosign-linux-amd64 /cosign
 FROM scratch AS cosign-arm64
-ADD --chmod=0755 --checksum=sha256:bedac92e8c3729864e13d4a17048007cfafa79d5deca993a43a90ffe018ef2b8 \
-    https://github.com/sigstore/cosign/releases/download/v3.0.6/cosign-linux-arm64 /cosign
+ADD --chmod=0755 --checksum=sha256:516893301e9ec0f2594edfcf8f943ec3b3ba96f3aad2b507eff2b71e644e5fca \
+    https://github.com/sigstore/cosign/releases/download/v3.1.5/cosign-linux-arm64 /cosign
 FROM cosign-${TARGETARCH} AS cosign
 
 FROM base
