@@ -40,7 +40,9 @@ class Coverage:
 
     def describe(self) -> str:
         """Says which faults Pullback sees and which it can miss, in a sentence without its full stop."""
-        seen = _list([fault for fault in Fault if fault in self.seen]) or "no fault"
+        if not self.seen:
+            return f"In {self.protocol} traffic, Pullback can miss {self.describe_missed()}"
+        seen = _list([fault for fault in Fault if fault in self.seen])
         missed = f", and can miss {self.describe_missed()}" if self.missed else ""
         return f"In {self.protocol} traffic, Pullback sees {seen}{missed}"
 

@@ -137,9 +137,13 @@ class RequestSignal:
         self._note_grpc_status(canary, link, pods, is_grpc=is_grpc)
 
         is_uncounted = link.holds is False and not (pods.counters or is_grpc)
-        can_probe = bool(canary.probes) and canary.analysis_lookback is None
-        if is_uncounted and can_probe and self.monitor is not None:
+        can_probe = is_uncounted and canary.analysis_lookback is None
+        if can_probe and canary.probes and self.monitor is not None:
             return await probe_signal.examine(self.store, *self.monitor.probe_sources, canary, remedy=workers_remedy)
+        if can_probe and link.fix == sight.METRICS_REMEDY:
+            # Of the remedies, only a probe needs no change of the application.
+            probing = f"name a path that is safe to call: `pullback protect {canary.ref} --probe /PATH`"
+            return link._replace(fix=f"{probing}; or {link.fix}")
         return link._replace(fix=workers_remedy or link.fix)
 
     def _note_grpc_status(self, canary: Canary, link: Link, pods: _Source, *, is_grpc: bool) -> None:

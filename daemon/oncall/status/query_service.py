@@ -208,6 +208,8 @@ class QueryService:
             return "; no route names a canary"
         if canary.is_by_replicas:
             return f"; its share of the ready pods of Service {canary.service}"
+        if not canary.has_router:
+            return f"; from the status of {canary.controller}, as the release has no router"
         unread = self._store.unread_paths(canary)
         return unread and f"; from the status of {canary.controller}, as Pullback cannot read the routes of {unread}"
 

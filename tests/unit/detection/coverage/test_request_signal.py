@@ -84,6 +84,13 @@ async def test_several_workers_need_a_gateway(difference, gateway, mode):
     assert cluster.reads <= 2
 
 
+async def test_a_service_without_metrics_is_told_of_probes_first():
+    link = await Cluster(errors.Rejected("no metrics of requests")).examine()
+    assert link.holds is False
+    assert link.fix.startswith("name a path that is safe to call: `pullback protect shop/podinfo --probe /PATH`; or")
+    assert link.coverage.describe().startswith("In HTTP traffic, Pullback can miss errors, refusals")
+
+
 async def test_a_probe_protects_a_service_with_several_workers():
     async def answer(_pod, probe):
         return count_answer(probe, 200, 0.01)
