@@ -20,6 +20,8 @@ from tests.support.cluster.daemon_runner import eventually
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(1800)]
 STRIKE_SECONDS = 60
+FROZEN_SECONDS = 90
+"""Without the freeze, each release would pass two steps in that time."""
 
 
 def read_hold(release):
@@ -118,3 +120,44 @@ async def test_an_upgrade_loses_nothing_and_fails_no_request(target, previous, r
     for release, its_users in users.items():
         assert not unexplained_failures(its_users, None if release.scenario.healthy else NEW), release.name
     report(f"{sum(len(one.answers) for one in users.values())} requests")
+
+
+async def test_a_freeze_holds_across_an_upgrade_and_ends_with_the_new_command(target, previous, report):
+    """Under each controller, one release waits in its steps, and another is deployed only after the upgrade."""
+    async with prepared(target, report, version=previous) as runner, contextlib.AsyncExitStack() as stack:
+        api, users = runner.api, {}
+        in_namespace = f"--namespace={api.namespace}"
+
+        def plan(title):
+            kinds = "flagger", "argo"
+            return [controllers.BY_NAME[one](api, unique_name(title), Scenario("undisturbed", one)) for one in kinds]
+
+        running, later = plan("running"), plan("later")
+        await asyncio.gather(*(release.create() for release in (*running, *later)))
+        for release in (*running, *later):
+            users[release] = await stack.enter_async_context(runner.users(release.name))
+        await run(previous, "pullback", "protect", "--all", "--yes")
+        await asyncio.gather(*(release.deploy() for release in running))
+        await until(lambda: all(release.weight() for release in running), "the first weights")
+        await run(previous, "pullback", "pause", "--all", "--reason=database incident", in_namespace)
+        weights = {release: release.weight() for release in running} | dict.fromkeys(later, 0)
+
+        async def watch_weights():
+            while True:
+                assert all(release.weight() <= weight for release, weight in weights.items())
+                await asyncio.sleep(0.2)
+
+        async with asyncio.TaskGroup() as tasks:
+            watching = tasks.create_task(watch_weights())
+            report("helm upgrade")
+            await runner.installation.upgrade()
+            await asyncio.gather(*(release.deploy() for release in later), asyncio.sleep(FROZEN_SECONDS))
+            watching.cancel()
+        assert "database incident" in await run(target, "pullback", "status", in_namespace)
+        assert {answer.version for release in later for answer in users[release].answers} == {STABLE}
+
+        await run(target, "pullback", "resume", "--all", in_namespace)
+        await until(lambda: all(one.get_only(NEW, 5) for one in users.values()), "the promotions", 300)
+
+    for release, its_users in users.items():
+        assert not unexplained_failures(its_users), release.name
