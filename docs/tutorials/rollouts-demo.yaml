@@ -1,26 +1,12 @@
-# The quick start for Argo Rollouts: rollouts-demo as a Rollout, a route, and simulated users. Nothing here refers to Pullback.
+# The quick start for Argo Rollouts: rollouts-demo as a Rollout, its Service, and simulated users. Nothing here refers to Pullback.
 apiVersion: v1
 kind: Namespace
 metadata: {name: tutorial}
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: demo-stable, namespace: tutorial}
-spec: {selector: {app: demo}, ports: [{port: 80, targetPort: 8080}]}
----
-apiVersion: v1
-kind: Service
-metadata: {name: demo-canary, namespace: tutorial}
-spec: {selector: {app: demo}, ports: [{port: 80, targetPort: 8080}]}
----
-apiVersion: traefik.io/v1alpha1
-kind: TraefikService
 metadata: {name: demo, namespace: tutorial}
-spec:
-  weighted:
-    services:
-      - {name: demo-stable, port: 80, weight: 100}
-      - {name: demo-canary, port: 80, weight: 0}
+spec: {selector: {app: demo}, ports: [{port: 80, targetPort: 8080}]}
 ---
 apiVersion: argoproj.io/v1alpha1
 kind: Rollout
@@ -35,27 +21,16 @@ spec:
         - name: demo
           image: argoproj/rollouts-demo:blue
           ports: [{name: http, containerPort: 8080}]
-          readinessProbe: {tcpSocket: {port: http}, periodSeconds: 2}
+          readinessProbe: {httpGet: {path: /, port: http}, periodSeconds: 2}
           resources: {requests: {cpu: 50m}}
   strategy:
     canary:
-      stableService: demo-stable
-      canaryService: demo-canary
-      trafficRouting: {traefik: {weightedTraefikServiceName: demo}}
       steps:
-        - setWeight: 20
-        - pause: {duration: 30s}
-        - setWeight: 50
-        - pause: {duration: 30s}
+        # One new pod beside both stable pods.
+        - setWeight: 33
+        - pause: {duration: 1m}
 ---
-apiVersion: traefik.io/v1alpha1
-kind: IngressRoute
-metadata: {name: demo, namespace: tutorial}
-spec:
-  entryPoints: [web]
-  routes: [{match: Host(`demo.test`), kind: Rule, services: [{name: demo, kind: TraefikService}]}]
----
-# Sends 25 requests per second through Traefik, and counts the answers to each 100 of them.
+# Sends 25 requests per second to the Service, and counts the answers to each 100 of them.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: demo-users, namespace: tutorial}
@@ -77,9 +52,8 @@ spec:
 
               def ask():
                   time.sleep(0.04)
-                  request = urllib.request.Request("http://traefik.traefik/color", headers={"Host": "demo.test"})
                   try:
-                      with urllib.request.urlopen(request, timeout=2) as answer:
+                      with urllib.request.urlopen("http://demo/color", timeout=2) as answer:
                           return json.load(answer)
                   except OSError:
                       return "FAILED"
