@@ -130,7 +130,10 @@ async def test_a_freeze_holds_across_an_upgrade_and_ends_with_the_new_command(ta
 
         def plan(title):
             kinds = "flagger", "argo"
-            return [controllers.BY_NAME[one](api, unique_name(title), Scenario("undisturbed", one)) for one in kinds]
+            return [
+                controllers.BY_NAME[one](api, unique_name(f"{title}-{one}"), Scenario("undisturbed", one))
+                for one in kinds
+            ]
 
         running, later = plan("running"), plan("later")
         await asyncio.gather(*(release.create() for release in (*running, *later)))
@@ -144,13 +147,21 @@ async def test_a_freeze_holds_across_an_upgrade_and_ends_with_the_new_command(ta
 
         async def watch_weights():
             while True:
-                assert all(release.weight() <= weight for release, weight in weights.items())
+                for release, weight in weights.items():
+                    assert release.weight() <= weight, f"{release.name}: {await runner.installation.log(release.name)}"
                 await asyncio.sleep(0.2)
 
         async with asyncio.TaskGroup() as tasks:
             watching = tasks.create_task(watch_weights())
             report("helm upgrade")
+            earlier_pods = set(await runner.installation.pods())
             await runner.installation.upgrade()
+
+            async def have_earlier_pods_ended():
+                return earlier_pods.isdisjoint(await runner.installation.pods())
+
+            # Until then, the previous version can lead, and it gives a new version of a Rollout its first step.
+            await eventually(have_earlier_pods_ended, within=60, every=1)
             await asyncio.gather(*(release.deploy() for release in later), asyncio.sleep(FROZEN_SECONDS))
             watching.cancel()
         assert "database incident" in await run(target, "pullback", "status", in_namespace)
