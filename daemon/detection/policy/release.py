@@ -485,13 +485,7 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
     verdict = _settle_wait_for_evidence(verdict, carried, memory)
     verdict = _add_findings_of_service(verdict, state, situation, refusals)
 
-    memory = dataclasses.replace(
-        memory,
-        sums=_sum_up(requests),
-        untested=tuple(sorted(requests.harms.untested)),
-        has_hung=requests.has_hung,
-        burst_at=_follow_burst(memory.burst_at, requests, situation.at),
-    )
+    memory = _remember_requests(memory, requests, situation.at)
     memory = neighbors.advance(state.service, memory, situation.others, situation.at, is_resumed=situation.is_resumed)
     verdict = silent_canary.apply(
         dataclasses.replace(verdict, memory=memory), requests, is_resumed=situation.is_resumed
@@ -500,6 +494,17 @@ def _judge_analysis(state: ReleaseState, situation: Situation) -> ReleaseState:
     verdict = situation.silences.apply(stuck.prolong(verdict, state.verdict, pods, now))
     lost_share = max(lost_answers.find_lost_share(state.shortfall, memory), situation.silences.stuck_share)
     return dataclasses.replace(state, verdict=verdict, pods=pods, lost_share=lost_share)
+
+
+def _remember_requests(memory: ReleaseMemory, requests: Comparison, at: datetime.datetime) -> ReleaseMemory:
+    """Adds what the next leader and the gates must know of the comparison."""
+    return dataclasses.replace(
+        memory,
+        sums=_sum_up(requests),
+        untested=tuple(sorted(requests.harms.untested)),
+        has_hung=requests.has_hung,
+        burst_at=_follow_burst(memory.burst_at, requests, at),
+    )
 
 
 def _follow_burst(
