@@ -20,6 +20,8 @@ _LASTING_BLIND_SECONDS = 15.0
 """People hear of lost sight after this time. It is longer than one read that times out, with the pause after it."""
 _DRAIN_SECONDS = 10.0
 """For this long after a rollback, the counters can still show requests from before it."""
+_BURST_PART = 0.75
+"""One burst explains the failures of a canary if it has this part of what exceeds stable's."""
 _LONG_AGO = datetime.datetime.fromtimestamp(0, datetime.UTC)
 
 
@@ -250,6 +252,21 @@ class Sums:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Burst:
+    """Failures of the canary that were too dense for chance, and have passed."""
+
+    at: datetime.datetime = _LONG_AGO
+    """When the failures had passed."""
+    failed: int = 0
+    """The failed requests."""
+
+    def explains(self, sums: Sums) -> bool:
+        """Whether the canary has failed little more often than stable, apart from this burst."""
+        usual = sums.canary * sums.stable_failed / max(1, sums.stable)
+        return self.failed >= _BURST_PART * (sums.canary_failed - usual)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class SourceSight:
     """What a source that has measured the service shows of the canary."""
 
@@ -317,8 +334,8 @@ class ReleaseMemory:
     """Endpoints that have harmed users, and have given no good answer since the strike."""
     has_hung: bool = False
     """Requests hung at the last strike."""
-    burst_at: datetime.datetime | None = None
-    """When a burst of failures had passed. Set while it explains why the canary has failed more often than stable."""
+    burst: Burst | None = None
+    """The largest burst of failures. It can excuse Pullback's own alerts."""
     baselines: tuple[StoredBaseline, ...] = ()
     """What the service answered before the release. The baselines are removed when the bake ends."""
     outage: Outage | None = None
@@ -339,6 +356,11 @@ class ReleaseMemory:
     """Whether Pullback can still read the canary."""
     trouble: str = ""
     """In the bake: the evidence, while the service is clearly worse than its baseline. It need not have paged yet."""
+
+    @property
+    def burst_at(self) -> datetime.datetime | None:
+        """The time of the burst, while it explains why the canary has failed more often than stable."""
+        return self.burst.at if self.burst is not None and self.burst.explains(self.sums) else None
 
     @property
     def milestones(self) -> tuple[object, ...]:

@@ -31,7 +31,7 @@ from daemon.detection.policy.whole_service import Judgement, Service, analysis, 
 from daemon.model.cause import Cause
 from daemon.model.hold import Hold
 from daemon.model.measurements import DetectionLimits, GatewayInterval, Harm, PodInterval, TrafficSplit
-from daemon.model.release_memory import CanarySight, Outage, OutagePhase, ReleaseMemory, Source, Sums
+from daemon.model.release_memory import Burst, CanarySight, Outage, OutagePhase, ReleaseMemory, Source, Sums
 from daemon.model.verdict import JUDGED_REQUESTS, CanaryVerdict, Strike, VerdictState
 from daemon.model.weights import FULL_PERCENT
 
@@ -503,22 +503,19 @@ def _remember_requests(memory: ReleaseMemory, requests: Comparison, at: datetime
         sums=_sum_up(requests),
         untested=tuple(sorted(requests.harms.untested)),
         has_hung=requests.has_hung,
-        burst_at=_follow_burst(memory.burst_at, requests, at),
+        burst=_follow_burst(memory.burst, requests, at),
     )
 
 
-def _follow_burst(
-    burst_at: datetime.datetime | None, requests: Comparison, at: datetime.datetime
-) -> datetime.datetime | None:
-    """Returns when the one burst that explains the canary's failures had passed. None if there is no such burst.
+def _follow_burst(known: Burst | None, requests: Comparison, at: datetime.datetime) -> Burst | None:
+    """Returns the largest burst that has passed. A new leader keeps the ``known`` one until it has seen one itself.
 
     A burst can be too short for a strike, or lie between two samples. It still raises Pullback's own alerts.
     """
     watches = (harms.total.find_watch(Harm.FAILED) for harms in (requests.harms, requests.gateway_harms))
-    explains = [watch.is_explained_by_burst for watch in watches if watch.burst]
-    if not explains:
-        return burst_at  # the previous leader can have seen it
-    return (burst_at or at) if all(explains) else None
+    failed = round(max(watch.burst for watch in watches))
+    is_new = failed and (known is None or failed != known.failed)
+    return Burst(at, failed) if is_new else known
 
 
 def _settle_wait_for_evidence(verdict: CanaryVerdict, carried: _Carried, memory: ReleaseMemory) -> CanaryVerdict:

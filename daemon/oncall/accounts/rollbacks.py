@@ -247,7 +247,7 @@ def _describe_zero(record: Rollback, canary: Canary, stable_version: str) -> tup
     if canary.referenced_pods:
         return ", but other pods still run it", f"Users can still get {version}."
     if not record.is_proved:
-        return "", AT_ZERO
+        return "", AT_ZERO if canary.has_router else "The controller reports 0%."
     # After a change of the configuration alone, both can have the same name.
     stable = add_suffix(words.shorten_version(stable_version), canary.configuration.serving)
     # Every proof of an installation for some namespaces names the others. The details have that.

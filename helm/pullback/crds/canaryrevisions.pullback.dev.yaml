@@ -307,10 +307,17 @@ spec:
                               hung:
                                 description: Requests hung at the last strike.
                                 type: boolean
-                              burstAt:
-                                description: When a burst of failures had passed. Set while it explains why the canary has failed more often than stable.
-                                type: string
-                                format: date-time
+                              burst:
+                                description: The largest burst of failures. It can excuse Pullback's own alerts.
+                                type: object
+                                properties:
+                                  at:
+                                    description: When the failures had passed.
+                                    type: string
+                                    format: date-time
+                                  failed:
+                                    description: The failed requests.
+                                    type: integer
                               baselines:
                                 description: What the service answered before the release. The baselines are removed when the bake ends.
                                 type: array

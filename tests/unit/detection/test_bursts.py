@@ -1,11 +1,14 @@
 """Generated releases with errors, under the daemon's monitor in virtual time, and Pullback's own error alert.
 
-A seed chooses the traffic, the time between two reads, and the errors. The observer knows only those errors.
+A seed chooses the traffic, the time between two reads, the errors, and a change of the leader.
+The observer knows only those errors.
 The alert must not end a release for one short burst, and must end one whose errors go on.
+The excuse must begin with the burst that explains the errors.
 """
 
 import asyncio
 import dataclasses
+import math
 import random
 
 import pytest
@@ -13,9 +16,11 @@ import pytest
 from daemon.detection.clients.request_counters import read_counters
 from daemon.model.alert import WINDOW_ANNOTATION, YIELDS_ANNOTATION, LabelNames
 from daemon.model.decision import Verdict
+from daemon.model.gate import CheckState
+from daemon.model.revision import DETECTION_GATE, CheckRecord
 from daemon.model.snapshot_parts import AlertEvidence, TrafficFacts
 from daemon.rollback.policy import evaluation
-from tests.support.builders import samples
+from tests.support.builders import revision_samples, samples
 from tests.support.simulation.monitored_release import Release, now
 
 ALERT = dataclasses.replace(samples.alert(), annotations={WINDOW_ANNOTATION: "90s", YIELDS_ANNOTATION: "true"})
@@ -33,6 +38,17 @@ class FailingRelease(Release):
         self.page_seconds = rng.choice((0, 0, 3, 6))
         self.counted = {pod.name: (0, 0) for pod in self.new + self.old}
         self.pages = {}
+        self.leader_seconds = rng.choice((15, 18, math.inf))
+
+    async def change_leader(self):
+        """The next leader knows only the stored verdict."""
+        await asyncio.sleep(self.leader_seconds)
+        check = CheckRecord(DETECTION_GATE, "requests", CheckState.UNDECIDED, "", samples.after(now()), self.verdict)
+        record = revision_samples.record(revision=self.subject.revision, checks=(check,))
+        self.revisions = lambda _: (record,)
+        self.is_leading = False
+        await asyncio.sleep(1.5)
+        self.is_leading = True
 
     async def read(self, measured):
         """The counters change only every ``page_seconds``, so that a whole burst can lie in one sample."""
@@ -51,7 +67,7 @@ class FailingRelease(Release):
 
     def decide_alert(self, seconds):
         """What the alert does, if it arrives so many seconds after the errors have begun."""
-        if self.play(lambda _: asyncio.sleep(0), BEGINS_AT, seconds) == "rollback":
+        if self.play(FailingRelease.change_leader, BEGINS_AT, seconds) == "rollback":
             return Verdict.ROLL_BACK
         burst_at = self.verdict.last_burst_at
         canary = samples.canary(hold_webhook_types=frozenset({"confirm-traffic-increase"}))
@@ -71,10 +87,21 @@ def test_the_alert_only_holds_after_one_short_burst(seed):
     assert release.decide_alert(rng.uniform(20, 60)) is Verdict.PAUSE
 
 
+@pytest.mark.parametrize("seed", range(8))
+def test_the_excuse_begins_with_the_burst_that_explains_the_errors(seed):
+    rng = random.Random(seed)
+    second_at = rng.uniform(30, 40)
+    release = FailingRelease(rng, lambda at: 1.0 if at < 0.15 or 0 < at - second_at < 0.9 else 0.0)
+
+    assert release.decide_alert(second_at + 25) is Verdict.PAUSE
+    assert second_at < (release.verdict.last_burst_at - samples.after(BEGINS_AT)).total_seconds() < second_at + 15
+
+
 FAULTS = {
     "steady": lambda _: 0.025,
     "bursts": lambda at: 1.0 if at % 15 < 0.5 else USUAL_SHARE,
     "a burst, then steady": lambda at: 1.0 if at < 0.5 else 0.025,
+    "a burst, later steady": lambda at: 1.0 if at < 0.5 else USUAL_SHARE if at < 20 else 0.025,
 }
 
 
@@ -84,4 +111,4 @@ def test_the_alert_ends_a_release_whose_errors_go_on_unless_they_have_got_a_stri
     rng = random.Random(seed)
     release = FailingRelease(rng, FAULTS[fault])
 
-    assert release.decide_alert(rng.uniform(35, 60)) is Verdict.ROLL_BACK or release.strikes
+    assert release.decide_alert(rng.uniform(50, 70)) is Verdict.ROLL_BACK or release.strikes

@@ -46,7 +46,7 @@ MEMORY = release_memory.ReleaseMemory(
     sums=release_memory.Sums(4, 3, 2, 1),
     untested=("/cart",),
     has_hung=True,
-    burst_at=AT,
+    burst=release_memory.Burst(AT, 12),
     baselines=(
         release_memory.StoredBaseline(release_memory.Source.GATEWAYS, 25, (SERVED,), (SERVED,), is_broken=True),
     ),

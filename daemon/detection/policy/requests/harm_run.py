@@ -47,8 +47,6 @@ _CLEAR_AGAIN = 4.5
 _FIRST_SECONDS = 5.0
 _FIRST_REQUESTS = 30
 _SHARE_BY_CHANCE = 1.5
-_BURST_PART = 0.75
-"""One burst explains the harm of a canary if it has this part of what exceeds stable's."""
 _FEW_REQUESTS = 100
 """With fewer requests on stable, half of ``Rule.times`` applies. The likelihood ratio already allows for an uncertain
 rate."""
@@ -217,12 +215,6 @@ class Watch:
         allowed = max(_USUAL_RATE, self._allowed_rate(run, rule))
         is_dense = _compare_exactly((requests - run.answers, harmed), allowed) >= _CLEAR
         return harmed if is_dense and harmed >= _MIN_HARMED else 0.0
-
-    @property
-    def is_explained_by_burst(self) -> bool:
-        """Whether the canary has had little more harm than stable, apart from one burst that has passed."""
-        requests, harmed = self.canary
-        return self.burst >= _BURST_PART * (harmed - rate(self.stable) * requests)
 
     def is_current(self, now: float) -> bool:
         return self.run is not None and now - self.run.harmed_at <= _HOLD_SECONDS_PER_ATTEMPT * self.run.bursts
