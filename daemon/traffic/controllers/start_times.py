@@ -54,14 +54,18 @@ def _add_clock_lag(canary: Canary, known: Canary) -> Canary:
 
 
 def _keep_known_start(canary: Canary, known: Canary) -> Canary:
-    """Keeps the known start while the same analysis runs. Another analysis of the release can only make it later."""
+    """Keeps the known start while the same analysis runs. Another analysis of the release can only make it later.
+
+    So can the ReplicaSet of a Rollout, if it arrives after the Rollout. Its time is that of the API server.
+    """
     started_at = canary.analysis_started_at
     known_start = known.analysis_started_at
     if started_at is None or known_start is None:
         return canary
 
     is_same_analysis = known.is_releasing and canary.is_releasing and known.analysis_id == canary.analysis_id
-    if is_same_analysis or known_start > started_at:
+    has_same_pods = known.pod_content_hash == canary.pod_content_hash
+    if (is_same_analysis and has_same_pods) or known_start > started_at:
         return dataclasses.replace(canary, analysis_started_at=known_start)
     return canary
 
