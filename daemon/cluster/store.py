@@ -507,6 +507,7 @@ class Store(ClusterCache):
         known = self._records.find(record.namespace, record.name)
         if known is not None and _is_outdated(record, known):
             return
+        record = _add_revision(record, known, self.canary(record.canary))
         with self.updates.change(record.namespace):
             if known is not None and known.canary != record.canary:
                 self.drop_record(known.namespace, known.name)
@@ -805,6 +806,18 @@ def _is_outdated_workload(workload: Workload, known: Workload) -> bool:
     if workload.resource_version == known.resource_version:
         return workload == known  # objects from files have no version
     return _is_outdated(workload, known)
+
+
+def _add_revision(record: Rollback, known: Rollback | None, canary: Canary | None) -> Rollback:
+    """Gives a person's ``Rollback`` without a revision the one that is being released when this replica first reads it.
+
+    The first write of its status stores that revision. If that write is late, the record must not stop the fix.
+    """
+    if record.revision or record.is_finished or not record.is_undated:
+        return record
+    if known is not None and known.uid == record.uid:
+        return dataclasses.replace(record, revision=known.revision)
+    return dataclasses.replace(record, revision=canary.revision) if canary and canary.is_releasing else record
 
 
 def _is_outdated_canary(canary: Canary, known: Canary) -> bool:

@@ -326,3 +326,25 @@ def test_a_correction_counts_although_the_record_was_not_stored_yet(record_secon
         assert status(release).get("driftCorrections") == 1
 
     run(scenario, tmp_path)
+
+
+def test_a_rollback_without_a_revision_spares_the_fix_although_its_status_is_late(tmp_path):
+    async def scenario(release):
+        release_by_hand(release)
+        async with release.daemon():
+            await asyncio.sleep(5)
+            release.api.faults.fail(500, verb="patch", resource="rollbacks", times=None)
+            record = {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback"}
+            spec = {"canaryRef": {"name": release.name}, "reason": "errors"}
+            release.api.create(record | {"metadata": {"namespace": NAMESPACE, "name": "by-hand"}, "spec": spec})
+            await release.wait_for(lambda: release.weight == 0, within=1)
+            release.deploy("v5")
+            await asyncio.sleep(20)
+            release.set_weight(25)
+            await asyncio.sleep(5)
+            release.api.faults.clear()
+            await release.wait_for(lambda: status(release), within=70)
+            assert release.weight == 25
+            assert status(release)["message"].startswith("new-revision-began")
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
