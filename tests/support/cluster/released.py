@@ -28,6 +28,7 @@ STATES = (
     "a5eb7e5a",
     "4204b7f1",
     PREVIOUS,
+    "232b233d",
 )
 """The state of b2e2537 includes what `protect` has left."""
 HOLDS = "29e4866c-holds"
