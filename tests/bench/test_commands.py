@@ -41,7 +41,7 @@ SMALLEST = {
     r"tests\.bench\.detection_table\b": Smallest("--releases 1 --runs 1 independent"),
     r"tests\.bench\.detection_times$": Smallest("--runs 1 --errors 1", needs_programs=True),
     r"tests\.bench\.fleet --clock real": Smallest(_FLEET, "healthy ones held", needs_programs=True),
-    r"tests\.bench\.fleet$": Smallest(_FLEET, "healthy ones held"),
+    r"tests\.bench\.fleet( --services|$)": Smallest(_FLEET, "healthy ones held"),
     r"tests\.bench\.harm --columns$": Smallest("--results no-results", "Name the columns to measure"),
     r"tests\.bench\.harm\b": Smallest(result="Name the cluster for these releases"),
     r"tests\.bench\.scoreboard --busy": Smallest("--only '^canary-100% 200/s flagger'"),
