@@ -1,6 +1,7 @@
 """The API server rejects writes to the route. The tests cover the fallback, its notices, and the restoration."""
 
 import asyncio
+import json
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -22,7 +23,12 @@ SERVICES = "/api/v1/namespaces/{}/services"
 REDIRECT = {"fallback": "redirect"}
 SCALE = {"fallback": "redirect-or-scale"}
 DENIED = "admission webhook denied the request: change freeze"
+MARK = {"object": "shop/podinfo-canary", "original": {"app": "podinfo"}, "value": {"app": "podinfo-primary"}}
 REDIRECTED = {
+    "metadata": {"annotations": {"borrowed.pullback.dev/selector": json.dumps(MARK)}},
+    "spec": {"selector": MARK["value"]},
+}
+REDIRECTED_IN_FORMAT_14 = {
     "metadata": {"annotations": {"pullback.dev/original-selector": '{"app": "podinfo"}'}},
     "spec": {"selector": {"app": "podinfo-primary"}},
 }
@@ -123,14 +129,25 @@ async def test_deletion_of_the_record_restores_the_service(
         await eventually(is_restored)
         await setup.merge(SERVICES, "podinfo-canary", REDIRECTED)  # by a replica that has not seen the deletion yet
         await eventually(is_restored)
+
+        async def is_handed_over():
+            return not (await setup.get(SERVICES, "podinfo-canary"))["metadata"].get("annotations")
+
+        # Until the hand-over, the mark of the ended loan would hide one of an earlier format.
+        await eventually(is_handed_over)
+        await setup.merge(SERVICES, "podinfo-canary", REDIRECTED_IN_FORMAT_14)
+        await eventually(is_restored)
         assert await setup.records() == []
 
 
-async def test_a_redirect_without_any_record_ends_when_the_routes_are_at_zero(cluster_without_route_writes, tmp_path):
+@pytest.mark.parametrize("redirect", [REDIRECTED, REDIRECTED_IN_FORMAT_14], ids=["current", "format-14"])
+async def test_a_redirect_without_any_record_ends_when_the_routes_are_at_zero(
+    cluster_without_route_writes, tmp_path, redirect
+):
     """Until then, it can belong to a rollback whose record cannot be written either."""
     cluster, setup = cluster_without_route_writes
     await create_canary_with_services(setup)
-    await setup.merge(SERVICES, "podinfo-canary", REDIRECTED)
+    await setup.merge(SERVICES, "podinfo-canary", redirect)
 
     async def is_restored():
         return await selector(setup) == {"app": "podinfo"}
