@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from daemon.model.canary import AlertPause, Canary, CanaryPhase, Controller, SkippedAnalysis
+from daemon.model.canary import AlertPause, Canary, CanaryPhase, Controller, ReportedTraffic, SkippedAnalysis
 from daemon.model.decision import GateAnswer, Reason, Verdict, closed_by, closed_gate, open_gate
 from daemon.model.gate import PromotionPolicy
 from daemon.model.revision import CanaryRevision, EntryKind, Finish, GateRecord, RevisionPhase, TimelineEntry
@@ -97,6 +97,15 @@ WEIGHTS: dict[str, tuple[Canary, float, Rollback | None, CanaryRevision | None, 
 def test_who_determines_the_weight(name: str) -> None:
     canary, weight, rollback, revision, expected = WEIGHTS[name]
     assert canary_health.describe_weight(canary, weight, rollback, revision) == expected
+
+
+@pytest.mark.parametrize(
+    ("has_router", "users"), [(True, "The routes are at 0%."), (False, "The controller reports 0%.")]
+)
+def test_a_rollback_without_a_proof_speaks_of_routes_only_with_a_router(has_router, users):
+    canary = samples.canary(controller=Controller.ARGO, traffic=ReportedTraffic(0, is_routed=has_router))
+    health = read_health(canary, record(RollbackPhase.ZEROED), 0, OPEN)
+    assert health.why.startswith(users)
 
 
 def test_a_revert_has_no_analysis() -> None:
