@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from daemon.kubernetes.records.revision_client import read_revision
 from daemon.model.version import RESTARTED_AT
 from tests.controllers.drivers import ROLLOUT, Argo, Flagger, template
 from tests.controllers.real_release import NAME
@@ -24,6 +25,12 @@ async def commit(release, version, mode, chart):
 async def wait_for_step(release, version):
     await release.until(lambda: release.percent(version) == 25 and release.driver.is_waiting(release))
     await asyncio.sleep(2)  # for the leader's records, and for a wrong rollback
+
+
+def has_read_content(release, version):
+    """A version whose pods are ready before the leader has read its ConfigMaps counts as the rolled-back one."""
+    histories = filter(None, (read_revision(record).configuration for record in release.of_kind("CanaryRevision")))
+    return any(one.candidate and f"{NAME}:{version}" in one.candidate.version.images for one in histories)
 
 
 def list_completed(release):
@@ -47,7 +54,7 @@ async def test_only_the_same_version_is_rolled_back_again(start, driver, mode, c
 
     release.broken.add("v2")  # without a kubelet, pods would be ready in the moment of their creation
     await commit(release, "v2", mode, chart)
-    await asyncio.sleep(1)
+    await release.until(lambda: has_read_content(release, "v2"))
     release.broken.clear()
 
     if mode == BAD:
