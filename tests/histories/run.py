@@ -19,6 +19,7 @@ import aiohttp
 import pytest
 from aiohttp import web_response
 
+from daemon.app import command_connection
 from daemon.sandbox.flagger import Flagger
 from daemon.sandbox.kubelet import FakeKubelet
 from daemon.sandbox.kubernetes_api import KubernetesApi, managed_fields, schemas
@@ -86,6 +87,7 @@ def simulate(seed, folder, histories=HISTORIES, run_type=None):
         # Each answer passes a proxy, which states its own time.
         proxy = JumpingClock(loop, "proxy")
         patched.setattr(web_response, "rfc822_formatted_time", lambda: format_datetime(proxy.now(), usegmt=True))
+        patched.setattr(command_connection, "SystemClock", lambda: WrongClock(loop, "laptop"))
         async with (
             KubernetesApi(CRDS, namespaces) as api,
             aiohttp.ClientSession() as http,

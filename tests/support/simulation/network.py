@@ -15,6 +15,7 @@ import socket
 from collections import deque
 from collections.abc import Callable, Coroutine
 from typing import Any
+from unittest import mock
 
 Address = tuple[str, int]
 Message = bytes | Exception | None
@@ -35,7 +36,9 @@ def run[Result](main: Callable[[SimulatedLoop], Coroutine[Any, Any, Result]], se
     with asyncio.Runner(loop_factory=lambda: SimulatedLoop(seed)) as runner:
         loop = runner.get_loop()
         assert isinstance(loop, SimulatedLoop)
-        return runner.run(main(loop))
+        # aiohttp closes idle connections by the real clock, so a slow machine would get another order of events.
+        with mock.patch("aiohttp.connector.monotonic", loop.time):
+            return runner.run(main(loop))
 
 
 def in_virtual_time(test):
