@@ -35,12 +35,17 @@ def read_time(value: object, lead: datetime.timedelta) -> datetime.datetime | No
     return time and time - lead
 
 
+def read_write_time(document: Mapping[str, Any]) -> datetime.datetime | None:
+    """When the API server has stored the controller's last status. Other writers of a status leave its conditions."""
+    entries = sequence(at(document, "metadata", "managedFields"))
+    owners = (entry for entry in entries if "f:conditions" in mapping(at(entry, "fieldsV1", "f:status")))
+    return max(filter(None, (formats.parse_time(at(entry, "time")) for entry in owners)), default=None)
+
+
 def _read_difference(document: Mapping[str, Any]) -> datetime.timedelta:
     status = mapping(document.get("status"))
     parts = (status, *sequence(status.get("conditions")))
     stated = (formats.parse_time(at(part, field)) for part in parts for field in _TIME_FIELDS)
-    entries = sequence(at(document, "metadata", "managedFields"))
-    owners = (entry for entry in entries if "f:conditions" in mapping(at(entry, "fieldsV1", "f:status")))
-    written_at = max(filter(None, (formats.parse_time(at(entry, "time")) for entry in owners)), default=None)
+    written_at = read_write_time(document)
     difference = max(filter(None, stated), default=written_at) - written_at if written_at else _NONE
     return difference if _ROUNDING < abs(difference) < _MAX_DIFFERENCE else _NONE

@@ -81,6 +81,8 @@ class ConfirmationHistory:
             await self._confirm(self._random.choice([self._roll_back, self._pause]), release)
             self.observer.outdated = None
         await run.calm.wait()
+        if self._random.random() < 0.5:
+            await self._deploy_after_unrecorded_version()
         release = await self._open_dialog()
         await run.until(self._has_traffic, RECOVERY_SECONDS, "invariant 15: the last version gets traffic")
         await asyncio.sleep(self._random.uniform(10, 30))
@@ -88,6 +90,17 @@ class ConfirmationHistory:
         await run.until(
             lambda: not self._has_traffic(), RECOVERY_SECONDS, "invariant 6: the confirmed rollback is at 0%"
         )
+
+    async def _deploy_after_unrecorded_version(self):
+        """The next record can be written while the controller still names the version that has none."""
+        run, application = self._run, self.application
+        outage = run.api.faults.fail(503, namespace=application.namespace, resource="canaryrevisions", times=None)
+        self._deploy("v8")
+        await run.poll(lambda: outage.hits, within=30)
+        run.api.faults.remove(outage)
+        recorded = application.recorded_starts()
+        self._deploy("v9")
+        await run.poll(lambda: application.recorded_starts() != recorded, within=30)
 
     def _deploy(self, version):
         application = self.application

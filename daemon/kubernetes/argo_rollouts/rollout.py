@@ -128,6 +128,7 @@ def _read_canary(document: Json, strategy: Json, control: Json, *, deployment: s
         promoted_revision=stable,
         analysis_started_at=None if is_first else changed_at or deployments.template_changed_at(metadata),
         is_start_estimated=changed_at is None and not is_first,
+        status_written_at=controller_clock.read_write_time(document),
         status_weight=0,
         workload=deployment or name,
         workload_kind=KIND,

@@ -126,6 +126,7 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         failure=_read_failure(analysis, status),
         stepped_at=controller_clock.read_time(last_step, lead),
         clock_lag=controller_clock.read_lag(document),
+        status_written_at=controller_clock.read_write_time(document),
         team_webhooks=_read_team_webhooks(analysis),
         own_webhooks=tuple(own_webhooks),
         **_read_own_changes(document),

@@ -15,11 +15,11 @@ from tests.support.cluster import discovered_canary
 from tests.support.cluster.canary_setup import CANARIES, DEPLOYMENTS
 from tests.support.cluster.cli_runner import read
 from tests.support.cluster.daemon_runner import eventually
-from tests.support.cluster.daemon_with_flagger import AT_5, run_with_flagger
+from tests.support.cluster.daemon_with_flagger import AT_5, get_canary, run_with_flagger
 from tests.support.cluster.finish_setup import CANARY, STABLE, image, phases
 from tests.support.cluster.revert_setup import image as read_image
 from tests.support.cluster.revert_setup import promoted
-from tests.support.cluster.settings_setup import BAD, CONFIG_MAPS, config_map, with_good_setting
+from tests.support.cluster.settings_setup import BAD, CONFIG_MAPS, REVISIONS, config_map, with_good_setting
 
 pytestmark = pytest.mark.usefixtures("no_outage")
 
@@ -155,6 +155,27 @@ async def test_the_offered_name_outlasts_the_next_interval_but_not_the_next_vers
         await system.simulator.deploy("4")
         code, _, errors = await pullback(*pause)
         assert (code, "the canary has version 4 now" in errors) == (1, True), errors
+
+
+async def test_the_name_outlasts_the_next_interval_after_a_version_without_a_record(cluster, setup, pullback, tmp_path):
+    """The record of 3 then gets the revision that Flagger has for 2."""
+    name = f"{setup.namespace}/podinfo"
+    async with run_with_flagger(cluster, setup, tmp_path, until=AT_5, settings=STEEP) as system:
+
+        async def is_pending():
+            return (await get_canary(system.daemon, setup.namespace))["pending"]
+
+        await wait_for_record(pullback, name)
+        before = await read_canary(pullback, name)
+        await system.simulator.deploy("3")
+        await eventually(is_pending)
+        await setup.delete(REVISIONS, before["record"])
+        await wait_for_record(pullback, name)
+        shown = await read_canary(pullback, name)
+        assert (shown["versionName"], shown["revision"]) == ("3", before["revision"])
+        await system.tick()
+        code, _, errors = await pullback("pause", name, "--revision", shown["release"])
+        assert code == 0, errors
 
 
 async def test_the_release_of_the_status_needs_no_record(setup, pullback):

@@ -1,8 +1,8 @@
 """The version that the workload of a canary has now, and the name by which a person confirms it. Pure.
 
 A controller names a deployment only when it has noticed it: Flagger at its next interval, and a stopped controller
-never. So its revision stands for the deployed version only if a record ties the two together. Otherwise the name has
-the hash of the pod template too: ``RELEASE@TEMPLATE``.
+never. So its revision stands for the deployed version only if a record ties the two together, and the controller has
+written its status since the deployment. Otherwise the name has the hash of the pod template too: ``RELEASE@TEMPLATE``.
 """
 
 import dataclasses
@@ -23,6 +23,9 @@ class DeployedVersion:
     is_unnamed: bool = False
     """Whether the controller still names the version before this one."""
     has_earlier_pods: bool = False
+    is_after_status: bool = False
+    """Whether the controller has written no status since the deployment. If the version before this one has no record,
+    the record of this one can then have that version's revision."""
 
 
 def find_deployed(
@@ -44,12 +47,20 @@ def find_deployed(
         template_hash=workload.template_hash,
         is_unnamed=is_unnamed and canary.has_controller,
         has_earlier_pods=workload.earlier_pods > 0,
+        is_after_status=_is_after_status(canary, workload),
     )
+
+
+def _is_after_status(canary: Canary, workload: Workload) -> bool:
+    """Whether the deployment can have followed the controller's last status. Both times are in whole seconds."""
+    deployed_at = workload.template_changed_at
+    written_at = canary.status_written_at
+    return deployed_at is not None and written_at is not None and deployed_at >= written_at
 
 
 def name_release(canary: Canary, deployed: DeployedVersion, record: CanaryRevision | None) -> str:
     """The value of ``--revision`` that means the deployed version. ``record`` is that of the canary's revision."""
-    is_tied = not canary.has_controller or (record is not None and not deployed.is_unnamed)
+    is_tied = not canary.has_controller or not (record is None or deployed.is_unnamed or deployed.is_after_status)
     return canary.release if is_tied or not deployed.template_hash else f"{canary.release}@{deployed.template_hash}"
 
 
