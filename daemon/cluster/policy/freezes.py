@@ -1,7 +1,7 @@
 """Finds what a freeze means for one canary, and what the leader must add to its object. Pure.
 
 - The leader stores the share of each canary once. A version that it does not find there had no users.
-- A leader that comes late takes the weight from the record, because a pipeline can have raised it since.
+- A leader that comes late takes the weight and the stable version from the records, because both can have changed.
 - A promotion that has begun cannot be stopped, so it counts as let through.
 """
 
@@ -17,7 +17,7 @@ from daemon.cluster.policy.discovery import is_new_version
 from daemon.cluster.policy.standstill import awaits_release
 from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.freeze import ANY_CONFIGS, CanaryFreeze, Freeze, Passage, Share
-from daemon.model.revision import CanaryRevision
+from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback
 from daemon.model.weights import FULL_PERCENT
 
@@ -185,7 +185,7 @@ def plan_first_share(
     """
     workload = facts.workload
     since = facts.freeze.since
-    share = Share(facts.stable_version, facts.version, facts.configs)
+    share = Share(_find_replaced_stable(facts) or facts.stable_version, facts.version, facts.configs)
 
     has_pods = workload is None or (workload.can_serve and not 0 < workload.earlier_pods >= workload.ready_replicas)
     is_replaced = facts.canary.has_controller and facts.is_unnoticed
@@ -203,6 +203,20 @@ def plan_first_share(
         rules = {name: percent if percent in kept else min(percent, weight) for name, percent in rules.items()}
 
     return msgspec.structs.replace(share, has_users=any((weight, *rules.values())), weight=weight, rules=dict(rules))
+
+
+def _find_replaced_stable(facts: FreezeFacts) -> str:
+    """The stable version that the controller has replaced since the freeze began. Empty if it has replaced none.
+
+    After an outage of all replicas, the record can still lack the time of that promotion.
+    """
+    canary = facts.canary
+    since = facts.freeze.since
+    record = newest(one for one in facts.revisions if one.revision == canary.promoted_revision != "")
+    if record is None or since is None:
+        return ""
+    promoted_at = record.promoted_at or canary.analysis_started_at or since
+    return record.stable_template if promoted_at - since > _PROMPT else ""
 
 
 def plan_share(facts: FreezeFacts) -> Share:
