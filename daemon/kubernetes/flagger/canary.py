@@ -79,16 +79,11 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
     target = spec.get("targetRef") or {}
     workload = field_text(target, "name")
     annotations = metadata.get("annotations") or {}
-    conditions = status.get("conditions") or [{}]
     configs = mapping(status.get("trackedConfigs"))
     phase = _PHASES.get(field_text(status, "phase"), CanaryPhase.UNKNOWN)
     digests = _digest_configs(configs)
     own_webhooks = list(filter(calls_pullback, _list_webhooks(analysis)))
     webhook_types = frozenset(_read_webhook_types(own_webhooks, hold_only=False))
-    # In other phases, Flagger also renews the time of its status while it waits.
-    is_stepping = phase in {CanaryPhase.PROGRESSING, CanaryPhase.PROMOTING}
-    last_step = status.get("lastTransitionTime") if is_stepping else conditions[0].get("lastUpdateTime")
-    lead = controller_clock.read_lead(document)
 
     return Canary(
         ref=CanaryRef(metadata.get("namespace", ""), metadata["name"]),
@@ -96,8 +91,6 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         phase=phase,
         revision=field_text(status, "lastAppliedSpec"),
         promoted_revision=field_text(status, "lastPromotedSpec"),
-        analysis_started_at=controller_clock.read_time(conditions[0].get("lastTransitionTime"), lead),
-        analysis_id=field_text(conditions[0], "lastTransitionTime"),
         status_weight=int(status.get("canaryWeight") or 0),
         workload=workload,
         workload_kind=field_text(target, "kind"),
@@ -124,14 +117,29 @@ def read_canary(document: Mapping[str, Any]) -> Canary:
         labels=string_map(metadata.get("labels")),
         analysis=_read_failed_checks(analysis, status),
         failure=_read_failure(analysis, status),
-        stepped_at=controller_clock.read_time(last_step, lead),
-        clock_lag=controller_clock.read_lag(document),
-        status_written_at=controller_clock.read_write_time(document),
         team_webhooks=_read_team_webhooks(analysis),
         own_webhooks=tuple(own_webhooks),
+        **_read_times(document, status, phase),
         **_read_own_changes(document),
         **model_annotations.read(annotations),
     )
+
+
+def _read_times(document: Mapping[str, Any], status: Mapping[str, Any], phase: CanaryPhase) -> dict[str, Any]:
+    """The fields of ``Canary`` that say when Flagger has acted."""
+    conditions = status.get("conditions") or [{}]
+    # In other phases, Flagger also renews the time of its status while it waits.
+    is_stepping = phase in {CanaryPhase.PROGRESSING, CanaryPhase.PROMOTING}
+    last_step = status.get("lastTransitionTime") if is_stepping else conditions[0].get("lastUpdateTime")
+    lead = controller_clock.read_lead(document)
+
+    return {
+        "analysis_started_at": controller_clock.read_time(conditions[0].get("lastTransitionTime"), lead),
+        "analysis_id": field_text(conditions[0], "lastTransitionTime"),
+        "stepped_at": controller_clock.read_time(last_step, lead),
+        "clock_lag": controller_clock.read_lag(document),
+        "status_written_at": controller_clock.read_write_time(document),
+    }
 
 
 def _read_own_changes(document: Mapping[str, Any]) -> dict[str, Any]:
