@@ -155,7 +155,7 @@ async def test_only_the_printed_revision_is_approved(
         if event == "rollback":
             await roll_back_canary(team)
         else:
-            await team.setup.set_status(revision="next")
+            await team.release_next()
 
     def confirm(question: str) -> bool:
         asyncio.run_coroutine_threadsafe(change(), loop).result()

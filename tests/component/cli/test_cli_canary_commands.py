@@ -1,6 +1,7 @@
 """``pullback pause``, ``resume`` and ``promote``."""
 
 import json
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -189,10 +190,8 @@ async def test_a_rollback_during_the_command_prevents_the_promotion(
 
 
 async def test_a_new_revision_during_the_command_is_not_promoted(team: Team, change_during_command: Meanwhile) -> None:
-    async def change() -> None:
-        await team.setup.set_status(revision="next")
-
-    change_during_command(change)
+    change_during_command(team.release_next)
     code, _, err = await team.run("promote", "--weight", "25")
-    assert (code, f"revision {REVISION} is not the current one" in err, "(revision next) now" in err) == (1, True, True)
+    assert code == 1
+    assert re.search(rf"revision {REVISION}(@\w+)? is not the current one.*\(revision next\) now", err), err
     assert await team.annotations() == {}
