@@ -37,7 +37,10 @@ _GC_THRESHOLD_YOUNG = 7000
 # Imports and the collection create millions of objects, and hardly any garbage. This saves a fifth of the start.
 gc.set_threshold(1_000_000)
 
-_SLOW_TEST_TIMEOUT_SECONDS = 1500
+# The timeout counts real time, and only has to end a test that hangs. `make test-slow-computing` has the lowest
+# priority, so its tests can wait for the CPU until all other tests have ended. On a slow machine, that takes an hour.
+_LOWEST_PRIORITY = 19
+_SLOW_TEST_TIMEOUT_SECONDS = 5400 if os.nice(0) == _LOWEST_PRIORITY else 1500
 
 
 @pytest.hookimpl(tryfirst=True)
