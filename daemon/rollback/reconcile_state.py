@@ -107,7 +107,9 @@ class ReconcileState:
 
     @property
     def is_empty(self) -> bool:
-        return self.request is None and not (self.resolved or self.pending_alert_pauses or self.hooks)
+        """Whether the next pass needs nothing from this state. A write can fail without an active rollback too."""
+        has_backoff = self.failures or self.conflicts
+        return self.request is None and not (self.resolved or self.pending_alert_pauses or self.hooks or has_backoff)
 
 
 class ReconcileStates:
