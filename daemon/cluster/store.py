@@ -23,6 +23,7 @@ from daemon.cluster.policy import (
     failed_builds,
     freezes,
     overrules,
+    requested_revisions,
     service_objects,
     summaries,
     unreached_pods,
@@ -124,6 +125,7 @@ class Store(ClusterCache):
         self.discovery = CanaryDiscovery(self, self.updates, names, self._by_replicas.has_canary)
         self._resting = RestingServices(self, self.updates, names, self._find_users)
         self.listeners: list[StoreListener] = []
+        self._has_synced = False
 
     def _find_users(self, namespace: str, name: str) -> list[Canary]:
         """The canaries that use this Deployment for one of their versions."""
@@ -220,6 +222,8 @@ class Store(ClusterCache):
             self._link(canary, known)
             if known is None or known.other_names != canary.other_names:
                 self._take_names(canary)
+            if known is None or known.revision != canary.revision:
+                self._add_earlier_revisions(canary)
             if not canary.has_controller and (known is None or _describe_place(known) != _describe_place(canary)):
                 for owner in sorted({canary.ref, *(record.canary for record in self._owners.list_releases(canary))}):
                     self._move_records(owner)
@@ -507,7 +511,25 @@ class Store(ClusterCache):
         known = self._records.find(record.namespace, record.name)
         if known is not None and _is_outdated(record, known):
             return
-        record = _add_revision(record, known, self.canary(record.canary))
+        # A record of the first list can be old, so its arrival says nothing about its release.
+        canary = self.canary(record.canary) if self._has_synced else None
+        self._replace_record(known, requested_revisions.add_at_arrival(record, known, canary))
+
+    def note_sync(self) -> None:
+        """Notes that every resource has been listed."""
+        self._has_synced = True
+        for canary in tuple(self.canaries()):
+            self._add_earlier_revisions(canary)
+
+    def _add_earlier_revisions(self, canary: Canary) -> None:
+        for known in self.records(canary.ref) if self._has_synced else ():
+            record = requested_revisions.add_by_creation(
+                known, canary, self.workload(canary), self.revisions(canary.ref)
+            )
+            if record is not known:
+                self._replace_record(known, record)
+
+    def _replace_record(self, known: Rollback | None, record: Rollback) -> None:
         with self.updates.change(record.namespace):
             if known is not None and known.canary != record.canary:
                 self.drop_record(known.namespace, known.name)
@@ -806,18 +828,6 @@ def _is_outdated_workload(workload: Workload, known: Workload) -> bool:
     if workload.resource_version == known.resource_version:
         return workload == known  # objects from files have no version
     return _is_outdated(workload, known)
-
-
-def _add_revision(record: Rollback, known: Rollback | None, canary: Canary | None) -> Rollback:
-    """Gives a person's ``Rollback`` without a revision the one that is being released when this replica first reads it.
-
-    The first write of its status stores that revision. If that write is late, the record must not stop the fix.
-    """
-    if record.revision or record.is_finished or not record.is_undated:
-        return record
-    if known is not None and known.uid == record.uid:
-        return dataclasses.replace(record, revision=known.revision)
-    return dataclasses.replace(record, revision=canary.revision) if canary and canary.is_releasing else record
 
 
 def _is_outdated_canary(canary: Canary, known: Canary) -> bool:

@@ -203,6 +203,9 @@ class NoRouterHistory:
         resources = (*faults.RECORDS, "rollouts", "replicasets")
         run.on_calm(run.start_for(application, faults.disturb_namespace(run, application.namespace, resources)).cancel)
         run.start_for(application, self.observer.follow_pods())
+        if self._random.random() < 0.5:
+            # Until the faults end, the record has no status, so a replica that starts does not find its revision there.
+            run.api.faults.fail(500, namespace=application.namespace, verb="patch", resource="rollbacks", times=None)
         if self._is_late:
             await run.calm.wait()
             await asyncio.sleep(faults.LONGEST_BACKOFF_SECONDS)

@@ -95,7 +95,7 @@ spec:
                       maxLength: 253
                 revision:
                   description: >-
-                    The revision to roll back. Empty means the one under analysis when Pullback first reads the object.
+                    The revision to roll back. Empty means the one under analysis when the object is created.
                   type: string
                 trigger:
                   description: >-

@@ -328,15 +328,19 @@ def test_a_correction_counts_although_the_record_was_not_stored_yet(record_secon
     run(scenario, tmp_path)
 
 
+def roll_back_by_hand(release):
+    record = {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback"}
+    spec = {"canaryRef": {"name": release.name}, "reason": "errors"}
+    release.api.create(record | {"metadata": {"namespace": NAMESPACE, "name": "by-hand"}, "spec": spec})
+
+
 def test_a_rollback_without_a_revision_spares_the_fix_although_its_status_is_late(tmp_path):
     async def scenario(release):
         release_by_hand(release)
         async with release.daemon():
             await asyncio.sleep(5)
             release.api.faults.fail(500, verb="patch", resource="rollbacks", times=None)
-            record = {"apiVersion": "pullback.dev/v1alpha1", "kind": "Rollback"}
-            spec = {"canaryRef": {"name": release.name}, "reason": "errors"}
-            release.api.create(record | {"metadata": {"namespace": NAMESPACE, "name": "by-hand"}, "spec": spec})
+            roll_back_by_hand(release)
             await release.wait_for(lambda: release.weight == 0, within=1)
             release.deploy("v5")
             await asyncio.sleep(20)
@@ -346,5 +350,41 @@ def test_a_rollback_without_a_revision_spares_the_fix_although_its_status_is_lat
             await release.wait_for(lambda: status(release), within=70)
             assert release.weight == 25
             assert status(release)["message"].startswith("new-revision-began")
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize(("is_before_deployment", "weight"), [(True, 25), (False, 0)])
+def test_a_rollback_without_a_daemon_is_for_the_version_that_ran_then(tmp_path, is_before_deployment, weight):
+    async def scenario(release):
+        release_by_hand(release)
+        async with release.daemon():
+            await asyncio.sleep(5)
+        actions = [roll_back_by_hand, lambda release: release.deploy("v5")]
+        for action in actions if is_before_deployment else reversed(actions):
+            await asyncio.sleep(10)
+            action(release)
+        async with release.daemon():
+            await asyncio.sleep(30)
+            assert release.weight == weight
+            assert status(release)["message"].startswith("new-revision-began") is is_before_deployment
+
+    simulated_release.run_staged(scenario, tmp_path, seed=0)
+
+
+@pytest.mark.parametrize("code", [409, 500])
+def test_the_end_of_a_replaced_rollback_is_repeated_with_a_backoff(tmp_path, code):
+    async def scenario(release):
+        release_by_hand(release)
+        async with release.daemon():
+            await asyncio.sleep(5)
+            fault = release.api.faults.fail(code, verb="patch", resource="rollbacks", times=None)
+            roll_back_by_hand(release)
+            await release.wait_for(lambda: release.weight == 0, within=1)
+            release.deploy("v5")
+            await asyncio.sleep(10)
+            earlier = fault.hits
+            await asyncio.sleep(10)
+            assert 5 <= fault.hits - earlier <= 20
 
     simulated_release.run_staged(scenario, tmp_path, seed=0)
