@@ -19,7 +19,7 @@ from daemon.model.canary import Canary, CanaryPhase, Workload
 from daemon.model.freeze import ANY_CONFIGS, CanaryFreeze, Freeze, Passage, Share
 from daemon.model.revision import CanaryRevision, newest
 from daemon.model.rollback import Rollback
-from daemon.model.weights import FULL_PERCENT
+from daemon.model.weights import FULL_PERCENT, exceeds
 
 _START = datetime.timedelta(seconds=1)
 """The precision of the start of a freeze, which the API server cuts to seconds."""
@@ -197,6 +197,9 @@ def plan_first_share(
         earlier = [entry.weight for entry in (record.weights if record else ()) if entry.since <= since + _START]
         if not earlier:
             return share
+        if exceeds(weight, earlier[-1]):
+            # The record has only the highest weight, so nothing shows that a rule with a lower one had users.
+            rules = {name: percent for name, percent in rules.items() if not exceeds(weight, percent)}
         # A rule with all of its requests selects its users, unless the weight itself has risen to that.
         kept = {FULL_PERCENT} - {weight}
         weight = min(weight, earlier[-1])

@@ -132,6 +132,26 @@ def test_a_freeze_that_begins_without_a_daemon_counts_from_its_start(tmp_path, c
     team_pipeline.run(scenario, tmp_path, SHAPE, lease=LEASE)
 
 
+def test_a_late_leader_gives_no_rule_more_than_it_had(tmp_path):
+    async def scenario(team):
+        await team.apply(25, api=5)
+        owned = team.shares
+        team.incident.daemon.lifecycle.stop()
+        await asyncio.sleep(60)
+        metadata = {"namespace": NAMESPACE, "name": "releases"}
+        team.incident.api.create({"apiVersion": "pullback.dev/v1alpha1", "kind": "Freeze", "metadata": metadata})
+        await asyncio.sleep(10)
+        await team.apply(60, api=12)
+        deployed = team.shares
+        async with team.incident.replace_daemon():
+            await asyncio.sleep(30)
+            assert team.shares == {name: 0 if share == 5 else share for name, share in owned.items()} != owned
+            await end(team)
+            assert team.shares == deployed
+
+    team_pipeline.run(scenario, tmp_path, SHAPE, lease=LEASE)
+
+
 @pytest.mark.parametrize("breach", ["stable", "refused write"])
 def test_people_are_paged_if_the_rule_breaks_and_no_text_says_paused(tmp_path, breach):
     async def scenario(team):
