@@ -16,6 +16,9 @@ from daemon.release.enforcement.policy.holds import NextHold, write_hold
 from daemon.traffic.controllers import argo_pin, argo_strike
 from daemon.traffic.controllers.kinds import controller_of
 
+_NO_HOLD = frozendict({annotations.HELD_AT: None, annotations.REQUEST_REPEATED: None})
+"""A hold that has ended leaves nothing behind, even if its last write has not changed the controller."""
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class LimitPlan:
@@ -56,7 +59,7 @@ def plan_limit(
 
     enforcement = controller_of(canary).enforce(hold.apply_to(canary), limit, weight or 0.0, now)
     if enforcement.held_at != canary.held_at:
-        changes[annotations.HELD_AT] = enforcement.held_at.dump() if enforcement.held_at is not None else None
+        changes |= {annotations.HELD_AT: enforcement.held_at.dump()} if enforcement.held_at is not None else _NO_HOLD
     if not canary.has_controller and limit.kept_weight != canary.paused_weight:
         changes[annotations.PAUSED_WEIGHT] = None if limit.kept_weight is None else f"{limit.kept_weight:g}"
     return LimitPlan(limit, enforcement, changes)
