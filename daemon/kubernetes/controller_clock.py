@@ -42,10 +42,15 @@ def read_write_time(document: Mapping[str, Any]) -> datetime.datetime | None:
     return max(filter(None, (formats.parse_time(at(entry, "time")) for entry in owners)), default=None)
 
 
-def _read_difference(document: Mapping[str, Any]) -> datetime.timedelta:
+def read_stated_time(document: Mapping[str, Any]) -> datetime.datetime | None:
+    """The latest time that the controller has stated in the status, by its own clock."""
     status = mapping(document.get("status"))
     parts = (status, *sequence(status.get("conditions")))
     stated = (formats.parse_time(at(part, field)) for part in parts for field in _TIME_FIELDS)
+    return max(filter(None, stated), default=None)
+
+
+def _read_difference(document: Mapping[str, Any]) -> datetime.timedelta:
     written_at = read_write_time(document)
-    difference = max(filter(None, stated), default=written_at) - written_at if written_at else _NONE
+    difference = (read_stated_time(document) or written_at) - written_at if written_at else _NONE
     return difference if _ROUNDING < abs(difference) < _MAX_DIFFERENCE else _NONE

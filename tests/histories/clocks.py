@@ -43,7 +43,7 @@ def _choose_error(loop, name):
 
 
 class ClockObserver:
-    """Of one history: no wrong clock dates a rollback, refuses a critical alert, or ends the hold of a Rollout."""
+    """Of one history: no wrong clock dates a rollback or a promotion, refuses a critical alert, or ends a hold."""
 
     def __init__(self, loop, report):
         self._loop = loop
@@ -52,6 +52,8 @@ class ClockObserver:
         """How far the sender of the alerts that cause a rollback is ahead."""
         self._prolonged_start = None
         """The start that Pullback has last given to a pause with a duration."""
+        self._promoted_at = {}
+        """When each revision of a Rollout has become stable."""
 
     def check_new_record(self, record):
         """A record can be created late, but its decision cannot lie in the future, nor before the alert."""
@@ -64,12 +66,24 @@ class ClockObserver:
         if error > _PRECISION_SECONDS:
             self._report(23, f"the time of Rollback {record['metadata']['name']} is wrong by {error:.0f} s or more")
 
+    def check_revision(self, before, after, observed_since):
+        """Only a replica that sees the promotion can know its time. All have seen everything ``observed_since``."""
+        status = after.get("status", {})
+        stated, promoted_at = status.get("promotedAt"), self._promoted_at.get(status.get("revision"), -1)
+        if stated and stated != before.get("status", {}).get("promotedAt") and promoted_at > observed_since:
+            error = (datetime.datetime.fromisoformat(stated) - simulation.STARTED_AT).total_seconds() - promoted_at
+            if abs(error) > _PRECISION_SECONDS:
+                self._report(23, f"the time of the promotion is wrong by {error:.0f} s")
+
     def check_refusal(self, answer):
         """``answer`` is that to a critical alert with the status 503."""
         if "the rollback has ended" in answer:
             self._report(23, f"a critical alert is refused: {answer}")
 
     def check_rollout(self, before, after, *, is_by_pullback):
+        stable = after.get("status", {}).get("stableRS")
+        if stable != before.get("status", {}).get("stableRS"):
+            self._promoted_at[stable] = self._loop.time()
         start = _read_pause_start(before)
         if is_by_pullback and _read_pause_start(after) != start:
             is_timed = "duration" in after["spec"]["strategy"]["canary"]["steps"][1]["pause"]

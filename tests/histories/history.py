@@ -100,9 +100,16 @@ class History:
                 observer.report(18, "stable does not scale")
             observer.owed_weights = owed_weights if cause == causes[-1] else set()
             await self._restrict(cause, is_active=False)
+        if isinstance(application, WithArgoRollouts) and causes[-1] in {SUSPECT, STRUCK}:
+            self._run.start_for(application, self._check_rest())
         await self._expect(19, lambda: self._weight() or application.stable_version() != "v1", "the release continues")
         observer.owed_weights.add(100)
         await self._expect_promotion()
+
+    async def _check_rest(self):
+        """After a hold of the detection, the pause of 20 seconds runs again, whatever Pullback knows of the clocks."""
+        if await self._run.poll(lambda: self.application.stable_version() != "v1", within=18):
+            self.observer.report(23, "the pause after the hold is cut short")
 
     async def _restrict(self, cause, *, is_active):
         if cause == "person":

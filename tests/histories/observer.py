@@ -8,7 +8,7 @@ import asyncio
 import copy
 import datetime
 
-from tests.histories.applications import DEPLOYMENTS, ROLLBACKS, ROLLOUTS, ROUTES, shares
+from tests.histories.applications import DEPLOYMENTS, REVISIONS, ROLLBACKS, ROLLOUTS, ROUTES, shares
 from tests.histories.clocks import ClockObserver
 from tests.support.simulation import network as simulation
 
@@ -95,6 +95,8 @@ class Observer:
             self._check_route(before, after)
         elif resource == ROLLBACKS:
             self._check_record(before, after)
+        elif resource == REVISIONS:
+            self.clocks.check_revision(before, after, self._run.disturbed_until + self._run.SETTLE_SECONDS)
         elif (resource, change.key[1]) == self._application.stable and before["spec"] != after["spec"]:
             self.report(9, "Pullback has changed the stable workload")
 

@@ -179,13 +179,14 @@ def build_canary(rollout: Rollout, find_subsets: SubsetLookup, replica_sets: Map
     is_scaling = strategy is not None and _is_scaling(rollout, current, stable, is_routed=traffic.is_routed)
     if _is_in_rollback_window(rollout, replica_sets):
         traffic = dataclasses.replace(traffic, is_in_rollback_window=True)
+    lag = _find_lag_at_start(canary, replica_sets)
 
     return dataclasses.replace(
         canary,
         analysis_started_at=_find_start(canary, current),
         explicit_backends=argo_traffic.read_backends(canary.ref.namespace, strategy or {}, status, find_subsets),
         traffic=traffic,
-        progress=canary.progress and dataclasses.replace(canary.progress, is_scaling=is_scaling),
+        progress=canary.progress and dataclasses.replace(canary.progress, is_scaling=is_scaling, known_lag=lag),
         pod_count=pods + traffic.experiments,
         ready_pod_count=ready,
         creation_failure=current.pods.creation_failure if current else "",
@@ -210,6 +211,19 @@ def _find_start(canary: Canary, current: ReplicaSet | None) -> datetime.datetime
         return current.created_at
     # A revision that becomes stable in one pass leaves the condition ``Completed`` as it was.
     return max(started_at, current.created_at)
+
+
+def _find_lag_at_start(canary: Canary, replica_sets: Mapping[str, ReplicaSet]) -> datetime.timedelta:
+    """How far the clock of Argo Rollouts was behind when the release began, and can still be. 0 if that is unknown.
+
+    The condition ``Completed`` and the new ReplicaSet date the same moment only if no other release came after stable.
+    """
+    started_at = canary.analysis_started_at
+    created = {one.revision: one.created_at for one in replica_sets.values() if one.created_at}
+    follows_stable = sorted(created, key=created.__getitem__)[-2:] == [canary.promoted_revision, canary.revision]
+    if not follows_stable or started_at is None or canary.is_start_estimated or canary.progress is None:
+        return datetime.timedelta()
+    return min(canary.progress.clock_lag, max(started_at, created[canary.revision]) - started_at)
 
 
 @object_parser("Rollout")

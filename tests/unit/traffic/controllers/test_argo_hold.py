@@ -352,6 +352,37 @@ def test_a_hold_does_not_end_a_repeated_pause_of_a_controller_whose_clock_is_beh
     assert ended.step == StepChange(3, ago(120))
 
 
+@pytest.mark.parametrize("lag", [0, 120])
+def test_the_rest_after_a_hold_is_dated_by_the_clock_of_the_controller(lag):
+    state = {"index": 1, "known_lag": NOW - ago(lag)}
+    held = plan((20, TIMED), Cause.SUSPICION, paused_at=ago(600), **state)
+    assert held.step == plan((20, TIMED), Cause.SUSPICION, index=1, paused_at=ago(600)).step
+    ended = plan((20, TIMED), None, held=held.held_at, paused_at=held.step.paused_at, **state)
+    assert ended.step == StepChange(1, ago(lag))
+
+
+def test_a_wrong_measure_of_the_lag_leaves_the_pause_its_own_duration():
+    state = {"index": 1, "known_lag": NOW - ago(1800)}
+    held = plan((20, TIMED), Cause.SUSPICION, paused_at=ago(5), **state)
+    ended = plan((20, TIMED), None, held=held.held_at, paused_at=held.step.paused_at, **state)
+    assert ended.step == StepChange(1, ago(5))
+
+
+def test_the_rest_before_a_passed_check_is_not_skipped_if_the_controller_is_behind():
+    steps, state = (20, TIMED, ANALYSIS, 50), {"index": 1, "known_lag": NOW - ago(120)}
+    held = HeldAt("rev2/", 1, 3, ago(630))
+    ended = plan(steps, None, held=held, paused_at=ago(-690), **state)
+    assert ended.step == StepChange(1, ago(120))
+    waiting = plan(steps, None, held=ended.held_at, paused_at=ago(120), **state)
+    assert (waiting.step, waiting.held_at.pause_start) == (None, NOW)
+
+
+def test_the_last_write_of_a_hold_removes_the_repeated_request():
+    canary = samples.canary(controller=Controller.ARGO, held_at=HeldAt("rev2/", None, 0))
+    removed = dict.fromkeys(["pullback.dev/held-at", "pullback.dev/request-repeated"])
+    assert plan_limit(canary, NextHold(None), TrafficLimit(), 20.0, NOW).annotations == removed
+
+
 def test_a_hold_lasts_by_the_clock_of_the_controller():
     written = {"time": "2030-01-01T00:00:00Z", "fieldsV1": {"f:status": {"f:conditions": {}}}}
     status = {"conditions": [{"lastUpdateTime": "2030-01-01T00:02:00Z"}]}
