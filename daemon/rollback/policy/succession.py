@@ -280,8 +280,9 @@ def _find_unchanged(canary: Canary, records: Iterable[Rollback]) -> Rollback | N
     if last.is_finished and last.timeline.zeroed_at is None:
         return None  # it has only told people of an alert
 
-    started_at = canary.analysis_started_at
-    if canary.phase is not CanaryPhase.PROGRESSING or started_at is None or started_at < last.started_at:
+    # An outdated cache can have an earlier analysis. If Flagger's clock is behind, only its write dates a later one.
+    times = filter(None, (canary.analysis_started_at, canary.status_written_at))
+    if canary.phase is not CanaryPhase.PROGRESSING or all(time < last.started_at for time in times):
         return None
     return last if _has_same_fault(canary, last) else None
 

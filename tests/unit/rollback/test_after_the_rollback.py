@@ -62,9 +62,14 @@ def rolled_back(digests, **changes):
         (analysing("m1/s2"), rolled_back("m1/s1", trigger=Trigger.CONTROLLER), True),
         (analysing("m1/s2"), samples.record(RollbackPhase.COMPLETED, checksum="m1/s1"), False),
         (analysing("m1/s1", analysis_started_at=samples.after(0)), rolled_back("m1/s2"), False),
+        (analysing("m1/s1", analysis_started_at=samples.after(0), status_written_at=samples.after(30)),
+         rolled_back("m1/s2"), False),
+        (analysing("m1/s2", analysis_started_at=samples.after(0), status_written_at=samples.after(170)),
+         rolled_back("m1/s1"), True),
     ],
     ids=["bad template", "bad ConfigMap", "unknown stable version", "corrected ConfigMap", "corrected Secret",
-         "released", "failed by Flagger", "record of an earlier release", "outdated cache"],
+         "released", "failed by Flagger", "record of an earlier release", "outdated cache", "outdated write",
+         "clock behind"],
 )  # fmt: skip
 def test_another_secret_is_no_fix_unless_only_a_secret_has_failed(canary, record, is_rolled_back):
     found, reason = succession.find_inheritance(canary, samples.workload(), [record], [])
