@@ -237,7 +237,8 @@ async def test_a_held_rollout_waits_by_every_clock(cluster, setup, tmp_path, ver
         return (datetime.datetime.fromisoformat(conditions[0]["startTime"]) - utc_now()).total_seconds() + 10
 
     async def has_ended():
-        return "pullback.dev/held-at" not in (await setup.get(argo.ROLLOUTS, argo.NAME))["metadata"]["annotations"]
+        metadata = (await setup.get(argo.ROLLOUTS, argo.NAME))["metadata"]
+        return "pullback.dev/held-at" not in metadata.get("annotations", {})
 
     await argo.create_release(setup, argo.BY_SERVICES, steps=argo.TIMED_STEPS)
     pauses = [{"reason": "CanaryPauseStep", "startTime": stamp(0)}]

@@ -132,7 +132,8 @@ async def test_the_promotion_of_a_held_release_pages_a_person(cluster, setup, tm
     verdicts.set(setup.namespace, SUSPECT)
 
     async def is_free():
-        return "pullback.dev/held-at" not in (await setup.get(argo.ROLLOUTS, NAME))["metadata"]["annotations"]
+        metadata = (await setup.get(argo.ROLLOUTS, NAME))["metadata"]
+        return "pullback.dev/held-at" not in metadata.get("annotations", {})
 
     async def is_paged():
         return "promoted although it was held" in str(servers.pager.events)
