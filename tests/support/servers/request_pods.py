@@ -98,10 +98,11 @@ async def add_pods(setup: CanarySetup, canary: list[RequestPod], stable: list[Re
     primary = builders.deployment(setup.namespace, "podinfo-primary", version="v1")
     primary["spec"]["selector"]["matchLabels"] = {"app": "podinfo-primary"}
     primary["spec"]["template"]["metadata"]["labels"] = {"app": "podinfo-primary", "version": "v1"}
-    await setup.create(DEPLOYMENTS, primary)
     for app, version, pods in (("podinfo", "v2", canary), ("podinfo-primary", "v1", stable)):
         for number, pod in enumerate(pods):
             await add_pod(setup, f"{app}-{number}", {"app": app, "version": version}, pod)
+    # Last, because the daemon lists the pods again when their Deployment changes. On a cluster, its status does that.
+    await setup.create(DEPLOYMENTS, primary)
 
 
 async def add_pod(setup: CanarySetup, name: str, labels: Json, pod: RequestPod) -> None:
